@@ -3,7 +3,8 @@
  *
  * It queues only the latest outcome of each subscription, so a slow reader skips versions. An outcome that several
  * subscriptions share is sent once, with their ids. For a caller that reads patches, it also keeps the result that
- * was sent last, and sends the difference from that (FN63).
+ * was sent last, and sends the difference from that (FN63). Once a newer outcome is queued, that result counts
+ * towards the budget of `PatchBases` (FN69).
  */
 import type * as Arr from "effect/Array"
 import * as Cause from "effect/Cause"
@@ -13,6 +14,7 @@ import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import { forkRace } from "../forkRace.ts"
 import { Signal } from "../Signal.ts"
+import { type Base, PatchBases } from "./PatchBases.ts"
 import type { Frame, Outcome, Sync, Update } from "./protocol/LiveService.ts"
 import * as TextPatch from "./protocol/TextPatch.ts"
 
@@ -31,21 +33,41 @@ interface Version {
   readonly synced: Array<Sync>
 }
 
+interface Queued {
+  outcome: Outcome
+  readonly group: Group
+  readonly base: Base | undefined
+}
+
+const unlimitedBases = new PatchBases(() => Infinity)
+
 export class LiveOutbox {
-  readonly #outcomes = new Map<number, readonly [Outcome, Group]>()
+  readonly #outcomes = new Map<number, Queued>()
   readonly #tokens = new Map<Group, number>()
   readonly #isFilled = new Signal()
-  /** The result that each subscription was sent last. Undefined if the caller reads no patches. */
-  readonly #sent: Map<number, Outcome> | undefined
+  /** The result that each subscription was sent last, unless another is queued. Undefined if the caller reads no patches. */
+  readonly #sent: Map<number, Outcome | undefined> | undefined
+  readonly #bases: PatchBases
 
-  /** `headers` are those of the request that has opened the stream. */
-  constructor(headers?: Readonly<Record<string, string>>) {
+  /** `headers` are those of the request that has opened the stream. `delete` each subscription when the stream ends. */
+  constructor(headers?: Readonly<Record<string, string>>, bases = unlimitedBases) {
+    this.#bases = bases
     this.#sent = headers?.[TextPatch.header] === "1" ? new Map() : undefined
   }
 
   /** Put all outcomes of one group's version in the same tick. */
   put(id: number, outcome: Outcome, group: Group): void {
-    if (this.#outcomes.set(id, [outcome, group]).size === 1) this.#isFilled.open()
+    const sent = this.#sent?.get(id)
+    if (sent !== undefined) this.#sent!.set(id, undefined)
+    const base = sent === undefined ? this.#outcomes.get(id)?.base : this.#bases.hold(sent)
+    if (this.#outcomes.set(id, { outcome, group, base }).size === 1) this.#isFilled.open()
+  }
+
+  /** Replaces the outcome that was put last with an equal one, so that the outbox keeps no copy of its own. */
+  share(id: number, outcome: Outcome): void {
+    const queued = this.#outcomes.get(id)
+    if (queued !== undefined) queued.outcome = outcome
+    else if (this.#sent?.get(id) !== undefined) this.#sent.set(id, outcome)
   }
 
   /** Tells the caller that its subscription was not accepted, and why. */
@@ -59,6 +81,8 @@ export class LiveOutbox {
   }
 
   delete(id: number): void {
+    const base = this.#outcomes.get(id)?.base
+    if (base !== undefined) this.#bases.release(base)
     this.#outcomes.delete(id)
     this.#sent?.delete(id)
   }
@@ -104,23 +128,22 @@ export class LiveOutbox {
   }
 
   /** The outcome, or a patch that stands for it. */
-  #toSend(id: number, outcome: Outcome): Outcome {
-    const previous = this.#sent?.get(id)
-    if (outcome.kind !== "success") {
-      this.#sent?.delete(id)
-      return outcome
-    }
-    this.#sent?.set(id, outcome)
-    return (previous && patchOf(previous, outcome.json)) ?? outcome
+  #toSend(id: number, { base, outcome }: Queued): Outcome {
+    const isResult = outcome.kind === "success"
+    if (isResult) this.#sent?.set(id, outcome)
+    if (base === undefined) return outcome
+    const patch = isResult ? this.#bases.patch(base, outcome.json) : undefined
+    this.#bases.release(base)
+    return patch ?? outcome
   }
 
   #take(): Array<Frame> {
     const versions = new Map<number, Version>()
     const versionOf = ({ version }: Group) =>
       versions.get(version) ?? versions.set(version, { ids: new Map(), synced: [] }).get(version)!
-    this.#outcomes.forEach(([latest, group], id) => {
-      const outcome = this.#toSend(id, latest)
-      const { ids } = versionOf(group)
+    this.#outcomes.forEach((queued, id) => {
+      const outcome = this.#toSend(id, queued)
+      const { ids } = versionOf(queued.group)
       if (ids.get(outcome)?.push(id) === undefined) ids.set(outcome, [id])
     })
     for (const [group, token] of this.#tokens)
@@ -130,18 +153,6 @@ export class LiveOutbox {
     this.#isFilled.close()
     return Array.from(versions).flatMap(([version, content]) => framesOf(version, content))
   }
-}
-
-/** The last patch from each result, which all streams share. It holds no later outcome, so it cannot form a chain. */
-const patches = new WeakMap<Outcome, { readonly to: string; readonly patch: Outcome | undefined }>()
-
-const patchOf = (previous: Outcome, to: string): Outcome | undefined => {
-  const known = patches.get(previous)
-  if (known?.to === to) return known.patch
-  const json = TextPatch.diff(previous.json, to)
-  const patch = json === undefined ? undefined : { ...previous, json }
-  patches.set(previous, { to, patch })
-  return patch
 }
 
 const framesOf = (version: number, { ids: idsByOutcome, synced }: Version): Array<Frame> => {

@@ -1,8 +1,8 @@
 import { assert } from "@effect/vitest"
-import { Effect, Stream } from "effect"
+import { Effect, Fiber, Stream } from "effect"
 import { RpcClient } from "effect/rpc"
 import { LiveService } from "../../src/functions/protocol/LiveService.ts"
-import { type Cloud, follow, Odd, settle, test } from "./liveCloud.ts"
+import { type Cloud, follow, Odd, scrape, settle, test } from "./liveCloud.ts"
 
 /** The texts that a caller gets for `Odd("large")`, whose length is the count of the item `size`. */
 const rawResults = Effect.fnUntraced(function* ({ client }: Cloud, headers = {}) {
@@ -34,3 +34,34 @@ test("[FN63] only a caller that has asked gets patches, and a whole result after
   const lengths = shown.map((each) => (each === "BodyTooLarge" ? 0 : String(each).length))
   assert.deepEqual(lengths, [1000, 1001, 0, 1002, 1003])
 })
+
+test(
+  "[FN69] the base of a slow reader counts towards the budget, and makes room for a view",
+  function* ({ client, set }) {
+    const size = Effect.map(scrape("distri_live_size"), ([bytes]) => Math.floor(bytes! / 100_000))
+    const stall = Effect.fnUntraced(function* () {
+      const subscribe = [{ id: 1, group: 1, query: "Odd", payload: '"large"' }]
+      const first = Stream.make({ subscribe, unsubscribe: [], sync: [] })
+      const fiber = yield* client.stream(LiveService, Stream.concat(first, Stream.never)).pipe(
+        Stream.runForEach(() => Effect.never),
+        RpcClient.withHeaders({ "distri-patches": "1" }),
+        Effect.forkScoped
+      )
+      // Two whole results fill the window, the third waits for it, and the fourth is queued.
+      for (const length of [700_000, 0, 700_000, 600_000, 500_000])
+        yield* Effect.andThen(set("size", length), settle)
+      return fiber
+    })
+    const reader = yield* stall()
+    assert.strictEqual(yield* size, 5 + 6)
+    yield* Effect.andThen(Fiber.interrupt(reader), settle)
+    assert.deepEqual(yield* scrape("distri_live_size"), [0])
+
+    yield* stall()
+    const wide = yield* follow(client, Odd, "wide")
+    yield* settle
+    assert.lengthOf(wide[0] as string, 700_000)
+    assert.strictEqual(yield* size, 5 + 7)
+  },
+  { limits: { viewsMaxBytes: 1_500_000 } }
+)

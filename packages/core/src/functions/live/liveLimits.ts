@@ -6,7 +6,7 @@ export interface LiveLimits {
   readonly nodeSubscriptionsMax: number
   /** With more unchecked changes than this, every view is run again instead. */
   readonly changesMax: number
-  /** For the results of all views, and what they have read. Default: a part of the heap. */
+  /** For the results of all views, what they have read, and the bases of patches. Default: a part of the heap. */
   readonly viewsMaxBytes?: number
   /** For the payloads and users of all subscriptions. Default: half of that part. */
   readonly argumentsMaxBytes?: number

@@ -13,6 +13,7 @@ import { Halt } from "../../Halt.ts"
 import { monotonicMsOf } from "../../monotonicMs.ts"
 import type { Instruments } from "../../rpc/Instruments.ts"
 import { needsGrant } from "../access/actors.ts"
+import type { PatchBases } from "../PatchBases.ts"
 import { type Group, type Jobs, type Member, Subscribers } from "../pure/Subscribers.ts"
 import * as Checks from "./liveChecks.ts"
 import type { OutcomeOf } from "./liveOutcome.ts"
@@ -22,6 +23,7 @@ import * as Views from "./liveViews.ts"
 
 /** What follows a join or a sync is of a state no older than the current one. */
 export interface LiveRuns {
+  readonly bases: PatchBases
   readonly join: (group: Group<Job>, id: number, party: string, jobs: Jobs<Job>) => Member<Job>
   readonly leave: (member: Member<Job>) => void
   readonly sync: (group: Group<Job>, token: number) => void
@@ -85,6 +87,7 @@ export const make = Effect.fnUntraced(function* (
   yield* Effect.forkScoped(guard(Effect.forever(Effect.delay(retry, Views.retryMs))))
 
   const liveRuns: LiveRuns = {
+    bases: views.bases,
     join: (group, id, party, jobs) => {
       wake()
       addCount(parties, party, 1)

@@ -9,6 +9,7 @@ import { Load } from "../../rpc/Load.ts"
 import * as Histogram from "../../rpc/pure/Histogram.ts"
 import { Overloaded } from "../../rpc/RpcError.ts"
 import * as Tracing from "../../rpc/Tracing.ts"
+import { PatchBases } from "../PatchBases.ts"
 import { type Outcome, refusal } from "../protocol/LiveService.ts"
 import type { View } from "../pure/Subscribers.ts"
 import * as Limits from "../internal/limits.ts"
@@ -32,18 +33,27 @@ export const make = Effect.fnUntraced(function* (outcomeOf: OutcomeOf, instrumen
   const toRetry = new Set<View<Job>>()
   const sizes = new Map<View<Job>, number>()
   let totalBytes = 0
+  // Bases get only the room that the views leave, so they never cause a refusal.
+  const bases = new PatchBases(() => viewsMaxBytes - totalBytes)
   const record = makeRecorder(instruments)
-  instruments.gauge("distri.live.size", "Results, and what they have read.", () => totalBytes, {
-    unit: "By"
-  })
+  instruments.gauge(
+    "distri.live.size",
+    "Results, what they have read, and the bases of patches.",
+    () => totalBytes + bases.bytes,
+    {
+      unit: "By"
+    }
+  )
 
   const resize = (view: View<Job>, bytes: number) => {
     totalBytes += bytes - (sizes.get(view) ?? 0)
     if (bytes === 0) sizes.delete(view)
     else sizes.set(view, bytes)
+    bases.trim()
   }
 
   return {
+    bases,
     stale,
     toRetry: toRetry as ReadonlySet<View<Job>>,
     /** Returns the outcome of the run. */

@@ -76,7 +76,7 @@ export const serveLive = Effect.fnUntraced(function* (
 const serveStream = Effect.fnUntraced(function* (shared: Shared, requests: Stream.Stream<Request>) {
   const { failWhenBehind, host, limits, runs } = shared
   const { headers, isLocal } = yield* CurrentRequest
-  const outbox = new LiveOutbox(headers)
+  const outbox = new LiveOutbox(headers, runs.bases)
   const caller = { identity: yield* PeerIdentity, isLocal: isLocal === true }
   const { groupOf, subscribe, unsubscribe, unsubscribeAll } = makeSubscriptions(
     shared,

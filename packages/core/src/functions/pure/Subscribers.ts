@@ -59,6 +59,8 @@ export interface Member<J> {
 /** Where the results of a group go. It must only store them. */
 export interface Outbox {
   put(id: number, outcome: Outcome, group: Group<unknown>): void
+  /** `outcome` equals the one that was put last. */
+  share(id: number, outcome: Outcome): void
   acknowledge(group: Group<unknown>, token: number): void
 }
 
@@ -305,4 +307,5 @@ const deliver = <J>(member: Member<J>): void => {
   member.delivered = outcome
   if (outcome.json !== delivered?.json || outcome.kind !== delivered.kind)
     group.outbox.put(id, outcome, group)
+  else if (outcome !== delivered) group.outbox.share(id, outcome)
 }

@@ -7,6 +7,7 @@
 import { Client } from "@distri/core/client/Client"
 import * as LiveGroups from "@distri/core/client/LiveGroups"
 import { spreader } from "@distri/core/client/LiveSpreading"
+import { PatchBases } from "@distri/core/unstable/functions/PatchBases"
 import type { Outcome } from "@distri/core/unstable/functions/protocol/LiveService"
 import type * as Query from "@distri/core/functions/Query"
 import * as Party from "@distri/core/rpc/Party"
@@ -29,13 +30,19 @@ export interface ExposedQuery {
 }
 
 export interface Pages {
+  readonly bases: PatchBases
   readonly open: LiveGroups.OpenGroup
   readonly queries: ReadonlyMap<string, ExposedQuery>
   readonly forwardHeaders: Settings["forwardHeaders"]
 }
 
-export const make = Effect.fnUntraced(function* ({ forwardHeaders, queries }: Settings) {
+export const make = Effect.fnUntraced(function* ({
+  forwardHeaders,
+  patchBasesBytesMax,
+  queries
+}: Settings) {
   const pages: Pages = {
+    bases: new PatchBases(() => patchBasesBytesMax),
     open: yield* LiveGroups.make(yield* Client, { spread: true, spreader }),
     forwardHeaders,
     queries: new Map(queries.map((query) => [query._tag, expose(query)]))

@@ -112,7 +112,7 @@ const servePage = Effect.fnUntraced(function* (
   { ask, headers, judgeNow, startSync, turn }: Connection,
   requests: Stream.Stream<Request>
 ) {
-  const outbox = new LiveOutbox(headers)
+  const outbox = new LiveOutbox(headers, pages.bases)
   const shown = { id: 0, version: 0 }
   const page = pages.open<readonly [id: number, ExposedQuery]>((changed, version) => {
     shown.version = version
