@@ -1,12 +1,12 @@
 import { assert } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
-import { refusal } from "../../../harness/staleStart.ts"
+import { choiceIn, refusal } from "../../../harness/staleStart.ts"
 import { DiskImage } from "../../../simulation/src/disk/DiskImage.ts"
 import * as SimDisk from "../../../simulation/src/disk/SimDisk.ts"
 import { Disk, type Storage } from "../../src/index.ts"
 import { MemoryBucket } from "../../src/storage/MemoryBucket.ts"
-import { backup, lines, restore, start, test } from "./backedUp.ts"
+import { backup, lines, restore, restoredIds, start, test } from "./backedUp.ts"
 
 for (const kind of ["current", "stale", "stale, from before the mark"])
   test(`[SO12] [CB25] a storage that is mounted after the start is checked (${kind})`, function* (bucket) {
@@ -30,14 +30,45 @@ for (const kind of ["current", "stale", "stale, from before the mark"])
     else assert.match(lines.join(), /stopping this node.*behind its own backup/)
   })
 
-test("[SO12] [CB26] a restore setting starts no cloud on a storage without the backup's mark", function* (bucket) {
-  yield* (yield* start(bucket)).stop
+const leftover = { restore: "/saved/backup" }
+
+test("[SO12] [CB26] a backup is restored beside a new, empty storage", function* (bucket) {
+  const writer = yield* start(bucket)
+  yield* Effect.andThen(writer.add("a"), writer.stop)
   yield* (yield* restore(bucket, 7411)).stop
-  const [empty, leftover] = [new MemoryBucket(), { restore: "/saved/backup" }]
-  const message = yield* refusal(start(empty, leftover, 7412))
-  yield* empty.storage.put(/create the empty file (\S+)/.exec(message)![1]!, Stream.empty)
-  assert.isUndefined((yield* (yield* start(empty, leftover, 7412)).stats).problem)
+  const empty = new MemoryBucket()
+  const node = yield* start(empty, leftover, 7412)
+  yield* node.add("b")
+  assert.isEmpty(empty.objects)
+  const mark = /create the empty file (\S+)/.exec((yield* node.stats).problem!)![1]!
+  yield* empty.storage.put(mark, Stream.empty)
+  yield* Effect.sleep("70 seconds")
+  assert.isUndefined((yield* node.stats).problem)
+  assert.deepStrictEqual(yield* restoredIds(empty), ["a", "b"])
 })
+
+for (const when of ["while it runs", "before its next start"])
+  test(`[SO12] [CB26] a cloud from a leftover restore setting stops if a later storage is mounted ${when}`, function* (bucket) {
+    yield* (yield* start(bucket)).stop
+    const writer = yield* restore(bucket, 7411)
+    yield* Effect.andThen(writer.add("a"), writer.stop)
+    const mount = mountOf(bucket, false)
+    const node = yield* start(mount, leftover, 7412)
+    yield* node.add("b")
+    if (when === "while it runs") {
+      mount.isMounted = true
+      yield* Effect.sleep("61 seconds")
+      assert.match(lines.join(), /stopping this node.*behind its own backup/)
+    }
+    yield* node.stop
+    const message = yield* refusal(start(bucket, {}, 7412))
+    assert.notInclude(message, "has replaced this one")
+    assert.deepStrictEqual(yield* restoredIds(bucket), ["a"])
+
+    yield* (yield* start(bucket, choiceIn(message), 7412)).stop
+    yield* (yield* start(bucket, {}, 7412)).stop
+    assert.deepStrictEqual(yield* restoredIds(bucket), ["b"])
+  })
 
 test("[SO12] a storage that vanishes gets no backup, and its backups do not count as lost", function* (bucket) {
   const mount = mountOf(bucket, true)

@@ -21,6 +21,8 @@ export interface InitialState {
   readonly store: Effect.Effect<StoredSnapshot>
   /** The first entries of the new log. */
   readonly commands: ReadonlyArray<Uint8Array>
+  /** Runs before `store`, and returns entries that follow `commands`. */
+  readonly prepare?: Effect.Effect<ReadonlyArray<Uint8Array>>
 }
 
 export const newLogId = (uuid: string, initial: InitialState | undefined, nowMs: number): LogId =>
@@ -43,12 +45,13 @@ export const replacedError = (address: string): Error =>
 
 /** Stores the snapshot. Returns the Raft state to start from: the snapshot, then `commands`, committed. */
 export const install = Effect.fnUntraced(function* (
-  { commands, index, store: storeSnapshot, time }: InitialState,
+  { commands, index, prepare, store: storeSnapshot, time }: InitialState,
   emptyState: Restored
 ): Effect.fn.Return<Restored> {
+  const further = prepare === undefined ? [] : yield* prepare
   const stored = yield* storeSnapshot
   const { term } = emptyState.hardState
-  const entries = commands.map((data, offset): Entry => ({
+  const entries = [...commands, ...further].map((data, offset): Entry => ({
     kind: "command",
     term,
     index: index + 1 + offset,

@@ -3,6 +3,9 @@
  *
  * The option `restore` outlives the data folder, and would restore the same old file after the next lost disk. A backup
  * that `distri restore --data` has put into the folder is the operator's choice, and only causes a warning.
+ *
+ * A storage without the backup's mark may be new, or not mounted yet (SO12). The cloud then starts, and `staleCheck.ts`
+ * makes the comparison before the first upload.
  */
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
@@ -14,41 +17,50 @@ import { Storage } from "../../../storage/Storage.ts"
 import { refused } from "../../../storage/StorageError.ts"
 import type { CloudNodeOptions } from "../../CloudNode.ts"
 import { dieWithAdvice } from "../dieWithAdvice.ts"
-import { withMark } from "./claim.ts"
+import { hasMark } from "./claim.ts"
 import { storageOf } from "./layer.ts"
 import { isSchedule } from "./options.ts"
 import * as Advice from "./staleAdvice.ts"
+import * as Evidence from "./staleEvidence.ts"
 
 export interface Restored extends InitialState {
   /** The mark of the backup's cloud, if that had a storage. */
   readonly mark: string | undefined
 }
 
-/** Only the node that bootstraps the cloud runs `store`, so a node that joins is not checked. */
-export const withRestoreCheck = (options: CloudNodeOptions, initial: Restored | undefined) => {
+/** Only the node that bootstraps the cloud runs `prepare`, so a node that joins is not checked. */
+export const withRestoreCheck = (
+  options: CloudNodeOptions,
+  initial: Restored | undefined
+): InitialState | undefined => {
   const { abandon, backup, data, restore } = options
   if (initial === undefined || !isSchedule(backup)) return initial
-  const check = withMark(initial.mark, Storage.use(Archive.read)).pipe(
+  const isMarked = hasMark(initial.mark)
+  const prepare = Effect.all([isMarked, Storage.use(Archive.read), isMarked]).pipe(
     Effect.retry({ times: 2 }),
     Effect.timeoutOrElse({
       duration: restore === undefined ? "5 seconds" : "30 seconds",
       orElse: () => refused("it does not answer in time")
     }),
     Effect.provide(Layer.fresh(storageOf(options))),
-    Effect.map(Staleness.latest),
     Effect.matchEffect({
-      onSuccess: (stored) => {
-        if (stored === undefined || !isLater(stored, initial)) return Effect.void
+      onSuccess: Effect.fnUntraced(function* ([wasMarked, archive, isStillMarked]) {
+        const stored = Staleness.latest(archive)
+        if (stored === undefined || !isLater(stored, initial))
+          return restore === undefined || (wasMarked && isStillMarked)
+            ? []
+            : [Evidence.uncheckedRestoreEntry(initial)]
         const conflict = { id: stored.cloud, own: initial, stored }
-        return restore === undefined || abandon === conflict.id
-          ? Effect.logWarning(Advice.abandoned(stored))
-          : dieWithAdvice(Advice.staleRestore(conflict, restore, data))
-      },
+        if (restore !== undefined && abandon !== conflict.id)
+          return yield* dieWithAdvice(Advice.staleRestore(conflict, restore, data))
+        yield* Effect.logWarning(Advice.abandoned(stored))
+        return []
+      }),
       onFailure: ({ issue }) =>
         restore === undefined
-          ? Effect.void
+          ? Effect.succeed([])
           : dieWithAdvice(Advice.uncheckedRestore(restore, issue, data))
     })
   )
-  return { ...initial, store: Effect.andThen(check, initial.store) }
+  return { ...initial, prepare }
 }

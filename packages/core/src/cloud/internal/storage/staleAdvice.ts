@@ -8,6 +8,7 @@ interface Conflict {
   readonly id: string
   readonly own: Position
   readonly stored: Latest
+  readonly isReplaced?: boolean
 }
 
 /** Where the node's data is. */
@@ -25,30 +26,30 @@ const restore = (data: string) =>
 const abandon = (id: string) =>
   `and give up the storage's later writes, start the nodes with DISTRI_ABANDON=${id} (the option abandon)`
 
-const storageHas = ({ id, stored }: Pick<Conflict, "id" | "stored">) =>
-  `The storage has ${describe(stored)}${id === stored.cloud ? ", of a restored cloud that has replaced this one" : ""}.`
+const storageHas = ({ isReplaced, stored }: Conflict) =>
+  `The storage has ${describe(stored)}${isReplaced ? ", of a restored cloud that has replaced this one" : ""}.`
 
 export const staleCloud = (conflict: Conflict, { data, engine }: Place) =>
   engine ? staleEngine(conflict) : staleFolder(conflict, data)
 
-const staleEngine = ({ id, own, stored }: Conflict) =>
+const staleEngine = (conflict: Conflict) =>
   [
     `this cloud is behind its own backup: the storage has writes that the engine lacks. The engine may have been restored to an earlier state, or a copy of it may have used the same storage.`,
-    `The engine is at version ${own.index}, without those writes.`,
-    storageHas({ id, stored }),
+    `The engine is at version ${conflict.own.index}, without those writes.`,
+    storageHas(conflict),
     `To continue from the storage, stop all nodes, run "distri engine copy --from STORAGE --to URL" with a new schema or stream in URL, and start the nodes on that.`,
-    `To continue from the engine, ${abandon(id)}.`
+    `To continue from the engine, ${abandon(conflict.id)}.`
   ].join("\n")
 
-const staleFolder = ({ id, own, stored }: Conflict, data = "FOLDER") =>
+const staleFolder = (conflict: Conflict, data = "FOLDER") =>
   [
     `this cloud is behind its own backup: the storage has writes that the data folder lacks. The folder may be an old disk snapshot or copy, or a copy of it may have used the same storage.`,
     // Its log time is that of this start, and would make the folder look newer than the storage.
-    `The data folder has version ${own.index}.`,
-    storageHas({ id, stored }),
+    `The data folder has version ${conflict.own.index}.`,
+    storageHas(conflict),
     `If the current data folder still exists, start the node with that folder.`,
     `To continue from the storage, stop all nodes, move their data folders away, and ${restore(data)}.`,
-    `To continue from the data folder, ${abandon(id)}.`
+    `To continue from the data folder, ${abandon(conflict.id)}.`
   ].join("\n")
 
 export const staleRestore = ({ id, own, stored }: Conflict, file: string, data = "FOLDER") =>

@@ -183,19 +183,21 @@ const compare = Effect.fnUntraced(function* (
   const position = yield* Evidence.caughtUp
   const cloud = yield* cloudId
   const successor = Staleness.successorOf(archive, cloud, yield* runsSinceMs)
-  const stored = successor ?? Staleness.latestOf(archive, cloud)
+  const stored = successor ?? Staleness.latestOf(archive, cloud) ?? (yield* afterRestore(archive))
   if (stored === undefined) return undefined
+  const isForeign = stored.cloud !== cloud
   // It names what is given up, so a setting that is left behind accepts no later loss.
-  const id = successor?.cloud ?? `${cloud}-${stored.index}-${stored.time}`
+  const id = isForeign ? stored.cloud : `${cloud}-${stored.index}-${stored.time}`
   const { abandoned, lacks, starts = [] } = yield* Evidence.read
   const isNew = lacks?.id !== id
   const own = isNew ? position : lacks!
-  const isKnown = !isNew || abandoned === id || successor !== undefined
+  const isKnown = !isNew || abandoned === id || isForeign
   const token = isStart ? yield* Evidence.readToken : undefined
   if (!isKnown && !(yield* isMissing(stored, own, starts, token))) return undefined
-  if (id !== abandon && id !== abandoned) return { id, isNew, own, stored }
+  if (id !== abandon && id !== abandoned)
+    return { id, isNew, isReplaced: successor !== undefined, own, stored }
   const hasOpenEra = LiveChain.of(archive.chains, cloud)?.isAbandoned === false
-  if (successor === undefined && hasOpenEra && (id !== abandoned || stored.chain !== undefined)) {
+  if (!isForeign && hasOpenEra && (id !== abandoned || stored.chain !== undefined)) {
     // The marker ends the era of all chains up to its own, so it goes on the chain that began last.
     const { name } = archive.chains.find((chain) => chain.cloud === cloud)!
     yield* (yield* Storage).put(ArchiveKeys.abandonedKey(name), Stream.empty)
@@ -205,6 +207,12 @@ const compare = Effect.fnUntraced(function* (
     yield* Effect.logWarning(Advice.abandoned(stored))
   }
   return undefined
+})
+
+/** The storage's last state, if it is later than a backup that this cloud was restored from unchecked (CB26). */
+const afterRestore = Effect.fnUntraced(function* (archive: LogArchive) {
+  const [restored, stored] = [yield* Evidence.readUncheckedRestore, Staleness.latest(archive)]
+  return restored && stored && LiveChain.isLater(stored, restored) ? stored : undefined
 })
 
 /** While a wrong clock stops log time, only the checksum of the chain's last entry, or else the token, tells two histories apart. */

@@ -12,6 +12,7 @@ import * as Stream from "effect/Stream"
 import type { Operation } from "@distri/store/command/Command"
 import * as CommandCodec from "@distri/store/command/CommandCodec"
 import { RawDatabase } from "../../../database/node/RawDatabase.ts"
+import { type InitialState, initialStateIdOf } from "../../../log/membership/initialState.ts"
 import { type LogIndex, ReplicatedLog } from "../../../log/ReplicatedLog.ts"
 import { positionOf } from "../../../storage/pure/Staleness.ts"
 import type { Position } from "../../../storage/pure/StoredBackups.ts"
@@ -65,10 +66,12 @@ const getById = Effect.fnUntraced(
 
 const get = (name: string) => Effect.flatMap(cloudId, (cloud) => getById(`${name}-${cloud}`))
 
+const encode = (operation: Operation) =>
+  CommandCodec.encode({ language: 1, sender: { _tag: "System" }, operation })
+
 /** Ignores a refusal. Without the collection, the cloud has never claimed a storage, and cannot write to a used one (SO6). */
 const write = Effect.fnUntraced(function* (operation: Operation) {
-  const data = CommandCodec.encode({ language: 1, sender: { _tag: "System" }, operation })
-  yield* (yield* ReplicatedLog).append(data, { id: yield* newId })
+  yield* (yield* ReplicatedLog).append(encode(operation), { id: yield* newId })
   yield* barrier
 })
 
@@ -85,6 +88,16 @@ export const readMark = Effect.map(
   getById("mark"),
   (found) => found?.document["key"] as string | undefined
 )
+
+/** Stores the position of a backup that could not be compared with the storage, as `restore-ID` (CB26). */
+export const uncheckedRestoreEntry = ({ id, index, time }: InitialState): Uint8Array =>
+  encode({ _tag: "AddDocument", collection, document: { _id: `restore-${id}`, index, time } })
+
+export const readUncheckedRestore = Effect.gen(function* () {
+  const id = initialStateIdOf(yield* (yield* ReplicatedLog).identity)
+  const found = id === undefined ? undefined : yield* getById(`restore-${id}`)
+  return found?.document as Position | undefined
+})
 
 export const readToken = Effect.map(
   get("token"),
