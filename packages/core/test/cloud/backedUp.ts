@@ -15,6 +15,7 @@ import { Extension } from "../../src/cloud/Extension.ts"
 import { rawOf } from "../../src/database/node/RawDatabase.ts"
 import { replay } from "../../src/database/node/Replay.ts"
 import { type CloudNodeOptions, Database, Disk, Storage, StorageStats } from "../../src/index.ts"
+import { LogMember } from "../../src/log/LogMember.ts"
 import { ReplicatedLog } from "../../src/log/ReplicatedLog.ts"
 import { replaceFile } from "../../src/log/storage/internal/dataFolder.ts"
 import * as Archive from "../../src/storage/Archive.ts"
@@ -51,9 +52,9 @@ export const launch = Effect.fnUntraced(function* (
   options: Partial<CloudNodeOptions> = {},
   port = 7401
 ) {
-  let parts!: readonly [Database["Service"], ReplicatedLog["Service"]]
+  let parts!: readonly [Database["Service"], ReplicatedLog["Service"], LogMember["Service"]]
   const expose = Effect.gen(function* () {
-    parts = [rawOf(yield* Database), yield* ReplicatedLog]
+    parts = [rawOf(yield* Database), yield* ReplicatedLog, yield* LogMember]
   })
   const scope = yield* Scope.fork(yield* Effect.scope)
   const storage = Layer.succeed(Storage, bucket.storage)
@@ -64,11 +65,12 @@ export const launch = Effect.fnUntraced(function* (
     Scope.provide(scope),
     Effect.onError(() => Scope.close(scope, Exit.void))
   )
-  const [database, log] = parts
+  const [database, log, member] = parts
   const { execute } = database.documents
   yield* Effect.ignore(execute({ _tag: "CreateCollection", collection: "notes" }))
   return {
     log,
+    stepDown: member.transferLeadership,
     add: (id: string, size = 0, collection = "notes") =>
       execute({
         _tag: "UpdateDocument",

@@ -20,15 +20,18 @@ for (let at = 0, seed = Number(SEED); at < Number(RUNS); at++, seed++)
     600_000
   )
 
-/** A regression seed. If a change alters the random draws, find one that fails with `--break rankChainsByNumber`. */
-const deadChainSeed = 9
-
 it.effect(
   "[CB29] a deposed leader's chain and backup hide nothing of the live chain",
   Effect.fnUntraced(function* () {
-    const { tally, violations } = yield* run(deadChainSeed)
-    assert.deepStrictEqual([violations, tally.deadChains], [[], 1])
-  })
+    // About one seed in six leaves a dead chain. Which ones do changes with the order of events.
+    for (let seed = 1; seed <= 60; seed++) {
+      const { tally, violations } = yield* run(seed)
+      assert.deepStrictEqual(violations, [], `seed ${seed}`)
+      if (tally.deadChains > 0) return
+    }
+    assert.fail("60 seeds leave no dead chain")
+  }),
+  600_000
 )
 
 for (const bug of Object.keys(archiveBugs) as Array<BugName>)
