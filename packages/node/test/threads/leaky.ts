@@ -35,6 +35,9 @@ const leaveFiber = (work: Action) =>
   )
 const hash = () => promisify(pbkdf2)("a", "b", 50_000, 64, "sha512")
 
+const timeoutAfter = (ms: number, use: (timer: NodeJS.Timeout) => void = () => {}) =>
+  new Promise((resolve) => use(setTimeout(resolve, ms)))
+
 /** This work ends by itself. */
 export const brief: Record<string, Action> = {
   promise: leave((end) => hash().then(end)),
@@ -85,6 +88,10 @@ const withHandles = Effect.gen(function* () {
   let exits = 0
   process.on("beforeExit", () => exits++)
   let idleTimer: NodeJS.Timeout | undefined
+  const unanswered = () => {
+    unfinished++
+    return new Promise((resolve) => socket.once("data", resolve))
+  }
   const pool = Pool.makeWithTTL({ acquire: Effect.void, min: 0, max: 1, timeToLive: "1 second" })
 
   return LeakBesideHandles.toLayer(
@@ -99,6 +106,24 @@ const withHandles = Effect.gen(function* () {
         ),
         1
       ),
+      replyAfterRace: Effect.promise(() => Promise.race([unanswered(), timeoutAfter(1)])),
+      replyWithTimerAfterRace: Effect.promise(() => {
+        const reply = unanswered()
+        setTimeout(() => {}, 1e9)
+        return Promise.race([reply, timeoutAfter(1)])
+      }),
+      replyAfterAbort: Effect.promise(() => {
+        const controller = new AbortController()
+        const [aborted, reply] = [once(controller.signal, "abort"), unanswered()]
+        setTimeout(() => controller.abort(), 1)
+        return Promise.race([reply, aborted])
+      }),
+      raceTimeout: Effect.promise(() => Promise.race([hash(), timeoutAfter(4999)])),
+      clearedRaceTimeout: Effect.promise(() => {
+        let timer: NodeJS.Timeout
+        const timeout = timeoutAfter(4999, (started) => (timer = started))
+        return Promise.race([hash(), timeout]).finally(() => clearTimeout(timer))
+      }),
       lazySocket: Effect.promise(() => once(connect(port, "127.0.0.1").resume(), "connect")),
       lazyInterval: Effect.sync(() => setInterval(() => {}, 5)),
       lazyFiber: Effect.forkIn(Effect.forever(Effect.sleep(5)), scope),

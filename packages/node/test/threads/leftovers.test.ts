@@ -40,6 +40,9 @@ it.live("[TH4] work that does not end replaces its worker, with a warning", () =
     for (const payload of [
       "parkedFiber",
       "reply",
+      "replyAfterRace",
+      "replyWithTimerAfterRace",
+      "replyAfterAbort",
       "ownTimeout",
       "callbackAfterOwnTimeout",
       "interval/failure"
@@ -64,6 +67,14 @@ it.live("[TH4] [TH5] a late rejection fails neither its own call nor the next", 
     assert.deepEqual(yield* act("rejection"), first)
     assert.notEqual((yield* act("nothing")).worker, first.worker)
     assert.include(yield* logged("an idle thread"), "too late")
+  })
+)
+
+it.live("[TH18] a timeout that has lost a Promise.race keeps its worker", () =>
+  Effect.gen(function* () {
+    const { first, next } = yield* startWith("leakyWithHandles")
+    for (const payload of ["raceTimeout", "clearedRaceTimeout", "clearedRaceTimeout/failure"])
+      assert.deepEqual(yield* next(payload), first, payload)
   })
 )
 

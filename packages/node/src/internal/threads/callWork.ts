@@ -27,6 +27,13 @@ export interface Resource {
   readonly _repeat?: number | null
 }
 
+/** `clearTimeout` sets the delay to -1. */
+const hasFired = ({ _destroyed: hasEnded, _idleTimeout: delayMs }: Resource) =>
+  hasEnded === true && delayMs !== -1
+
+const owner = Symbol("distri.call")
+type Owned = Promise<unknown> & { [owner]?: CallWork | undefined }
+
 let isTracking = false
 
 export class CallWork {
@@ -38,6 +45,17 @@ export class CallWork {
   hasAbandonedIo = false
   /** Each running fiber, with the scope in which it has started. */
   readonly fibers = new Map<AnyFiber, Scope.Scope | undefined>()
+
+  /** The timeouts that the call has passed to `Promise.race`, each with the continuation that the race has added. */
+  readonly raceTimeouts = new Map<Resource, Owned>()
+
+  /** A timeout that has lost its race may never settle, and nothing waits for it. */
+  get isWaiting(): boolean {
+    let lost = 0
+    for (const [timer, continuation] of this.raceTimeouts)
+      if (continuation[owner] !== undefined && !hasFired(timer)) lost++
+    return this.pendingPromises > lost
+  }
 
   /** Whether a fiber runs that no other fiber and no open scope owns. */
   get hasDetachedFiber(): boolean {
@@ -113,20 +131,48 @@ const addResource = (resource: Resource) => {
   opened.push({ resource: new WeakRef(resource), call, fiber })
 }
 
-const owner = Symbol("distri.call")
-type Owned = Promise<unknown> & { [owner]?: CallWork | undefined }
+/** The promise that was created last, until anything else starts. */
+let newestPromise: Owned | undefined
+/** The timer that has started right after a promise was created, as in its executor. */
+const timerOf = new WeakMap<object, Resource>()
+let onContinuation: ((continuation: Owned, parent: unknown) => void) | undefined
+
+/** If several promises of a race have a timer, any of them may be the work and not the timeout. */
+const trackRaces = () => {
+  const { race } = Promise
+  const tracked = function (this: PromiseConstructor, values: Iterable<unknown>) {
+    const call = currentCall.getStore()
+    const [timeout, other] = Array.isArray(values) ? values.filter((it) => timerOf.has(it)) : []
+    if (call !== undefined && timeout !== undefined && other === undefined)
+      onContinuation = (continuation, parent) => {
+        if (parent === timeout) call.raceTimeouts.set(timerOf.get(timeout)!, continuation)
+      }
+    try {
+      return Reflect.apply(race, this, [values])
+    } finally {
+      onContinuation = undefined
+    }
+  }
+  // An assignment would throw under `--frozen-intrinsics`.
+  Reflect.set(Promise, "race", tracked)
+}
 
 /** Starts to record. `earlier` has the resources that the modules have opened. */
 export const trackWork = (earlier: ReadonlyArray<Resource>): void => {
   isTracking = true
   earlier.forEach(addResource)
+  trackRaces()
   const init = (_id: number, type: string, _trigger: number, resource: object) => {
     const call = currentCall.getStore()
     if (call !== undefined) call.isSynchronous = false
+    if (type === "PROMISE") return
+    if (type === "Timeout" && call && newestPromise)
+      timerOf.set(newestPromise, resource as Resource)
+    newestPromise = undefined
     if (type === "Immediate") return
     if ("hasRef" in resource) addResource(resource as Resource)
     const fiber = Fiber.getCurrent()
-    if (fiber !== undefined && type !== "Timeout" && type !== "PROMISE") hasStartedIo.add(fiber)
+    if (fiber !== undefined && type !== "Timeout") hasStartedIo.add(fiber)
   }
   // V8's own hooks cost much less for promises.
   createHook(Object.assign({ init }, { trackPromises: false })).enable()
@@ -135,7 +181,11 @@ export const trackWork = (earlier: ReadonlyArray<Resource>): void => {
       const call = currentCall.getStore()
       if (call === undefined) return
       call.isSynchronous = false
-      if (parent !== undefined) (promise[owner] = call).pendingPromises++
+      newestPromise = parent === undefined ? promise : undefined
+      if (parent === undefined) return
+      promise[owner] = call
+      call.pendingPromises++
+      onContinuation?.(promise, parent)
     },
     settled: (promise: Owned) => {
       const call = promise[owner]
@@ -165,6 +215,7 @@ const describe = (resource: Resource, { call, fiber }: Opened, last: CallWork): 
     // The sleep of a running fiber belongs to that fiber's owner. A fiber of `Effect.runFork` has none.
     isOfCall: call === last && !(isSleep && last.fibers.has(fiber)),
     isAbandoned: isSleep || (exit !== undefined && Exit.hasInterrupts(exit)),
+    isRaceTimeout: last.raceTimeouts.has(resource),
     delayMs: delayMs ?? 0
   }
 }

@@ -30,7 +30,7 @@ export const awaitLeftovers = (check: Check): void => {
   const look = () => {
     if (call.hasDetachedFiber) return
     const handles = openHandles(call).filter(([resource]) => resource !== Object(port))
-    const isWaiting = call.pendingPromises > 0
+    const { isWaiting } = call
     const kept = isWaiting ? [] : handles.filter(([, handle]) => isLongLived(handle, ending))
     if (!canLoopEmpty && ending === "succeeded" && !isWaiting && kept.length === handles.length)
       return finish()
@@ -42,7 +42,7 @@ export const awaitLeftovers = (check: Check): void => {
   }
   const onEmpty = () => {
     // The last callbacks may have started a fiber or a promise.
-    const isOver = !call.hasDetachedFiber && (ignored.size === 1 || call.pendingPromises === 0)
+    const isOver = !call.hasDetachedFiber && (ignored.size === 1 || !call.isWaiting)
     if (isOver) finish()
     else restore(ignored)
   }

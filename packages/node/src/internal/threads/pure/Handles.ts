@@ -14,6 +14,8 @@ export interface Handle {
   readonly isOfCall: boolean
   /** Whether the fiber that has opened it was interrupted, or runs without an owner. */
   readonly isAbandoned: boolean
+  /** Whether it only limits a `Promise.race`. Programs rarely clear such a timer. */
+  readonly isRaceTimeout: boolean
   readonly delayMs: number
 }
 
@@ -25,5 +27,6 @@ export const isLongLived = (handle: Handle, ending: Ending): boolean => {
   // An interrupted call may have left a callback that waits for a reply.
   if (!handle.isOfCall) return handle.kind !== "connection" || ending !== "interrupted"
   if (handle.isAbandoned || ending === "interrupted") return false
-  return handle.kind === "timeout" ? handle.delayMs >= idleTimeoutMinMs : ending === "succeeded"
+  if (handle.kind !== "timeout") return ending === "succeeded"
+  return handle.isRaceTimeout || handle.delayMs >= idleTimeoutMinMs
 }
