@@ -7,6 +7,7 @@
 import * as Exit from "effect/Exit"
 import { memoize } from "effect/Function"
 import * as Option from "effect/Option"
+import * as Redacted from "effect/Redacted"
 import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
 import * as SchemaParser from "effect/SchemaParser"
@@ -29,7 +30,7 @@ const childrenOf = (ast: AST): ReadonlyArray<AST> => {
 }
 
 /** Effect's own mutable types that have no type parameters. */
-const mutableTypes = /^(Date|Json|MutableJson|Uint8Array|URL|URLSearchParams)$/
+const mutableTypes = /^(Date|Json|MutableJson|RegExp|Uint8Array|URL|URLSearchParams)$/
 
 /** Whether Effect's parser may pass a mutable part of its input on, instead of rebuilding it. */
 export const isPassedThrough = (target: AST): boolean => {
@@ -110,11 +111,19 @@ class Copier {
     const type: unknown = Object.getPrototypeOf(value)?.constructor
     if (Schema.isSchema(type)) return copyThrough(isoOf(type.ast), value, this.copy)
     const declared = this.#types.find(({ is }) => is(value))
-    if (declared) return declared.isOwn ? value : copyThrough(isoOf(declared.ast), value, this.copy)
+    if (declared?.isOwn) return value
+    if (Redacted.isRedacted(value))
+      return Redacted.make(this.copy(Redacted.value(value)), { label: value.label })
+    // A type that has no plain form encodes to itself, so its copy would never end.
+    if (declared && isoOf(declared.ast).encoding !== undefined)
+      return copyThrough(isoOf(declared.ast), value, this.copy)
     if (Array.isArray(value) || isPlain(value)) return this.#copyMembers(value)
     if (isDate(value)) return date(value.getTime())
     // The method of a `Buffer` would share its memory.
     if (value instanceof Uint8Array) return Uint8Array.prototype.slice.call(value)
+    if (type === ArrayBuffer || (ArrayBuffer.isView(value) && type !== DataView))
+      return (value as ArrayBuffer).slice(0)
+    if (type === RegExp) return new RegExp(value as RegExp)
     if (Option.isOption(value)) return Option.map(value, this.copy)
     if (type === Map) return new Map(this.copy([...(value as Map<unknown, unknown>)]) as [])
     if (type === Set) return new Set(this.copy([...(value as Set<unknown>)]) as [])

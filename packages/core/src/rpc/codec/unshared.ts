@@ -66,8 +66,10 @@ const withCopy = (link: Link, target: AST, earlier: Link | undefined): Link => {
   }
   // A default stands for a sent or stored value, so it can be decoded as one. That copies a value of any type.
   const sent = earlier !== undefined && isPassthrough(earlier) ? earlier.to : to
-  const copyDefault = (value: unknown) =>
-    hasOwnType(target) ? copyThrough(sent, value) : copy(value)
+  const copyDefault = (value: unknown) => {
+    const decoded = hasOwnType(target) ? copyThrough(sent, value) : value
+    return decoded === value ? copy(value) : decoded
+  }
   const decode = SchemaGetter.transformOptionalEffect((input: Option.Option<unknown>, options) => {
     const given = Option.getOrUndefined(input)
     return Effect.mapEager(

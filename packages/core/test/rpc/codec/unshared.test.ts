@@ -3,6 +3,7 @@ import * as Chunk from "effect/Chunk"
 import * as Effect from "effect/Effect"
 import * as HashMap from "effect/HashMap"
 import * as Option from "effect/Option"
+import * as Redacted from "effect/Redacted"
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import * as SchemaGetter from "effect/SchemaGetter"
@@ -74,6 +75,15 @@ const defaults: Record<string, Schema.Top> = {
   "an instance as the fields of its class": byDefault(Settings, new Settings({ free: json() })),
   "an instance of a class": byTypeDefault(Settings, new Settings({ free: json() })),
   "an instance of the application's own class": byTypeDefault(CartFromList, new Cart(["a"])),
+  "an instance for a missing name": (() => {
+    const settings = new Settings({ free: json() })
+    return Schema.optionalKey(Schema.String).pipe(
+      Schema.decodeTo(Schema.toType(Settings), {
+        decode: SchemaGetter.transformOptional(() => Option.some(settings)),
+        encode: SchemaGetter.transform(() => "name")
+      })
+    )
+  })(),
   "a decoded date": byTypeDefault(Schema.DateFromString, date(1)),
   "an option": byTypeDefault(Schema.OptionFromNullOr(Schema.Json), Option.some(json())),
   "data under the application's own guard": byDefault(
@@ -88,6 +98,8 @@ const transformations: Record<string, Schema.Top> = {
   "a date": byName(Schema.Date, date(1)),
   "a URL": byName(Schema.URL, new URL("https://example.com/")),
   "a class": byName(Schema.toType(Settings), new Settings({ free: json() })),
+  "a regular expression": byName(Schema.RegExp, /a/g),
+  "untyped buffers": byName(Schema.Any, [Float32Array.of(1), new ArrayBuffer(1)]),
   "an untyped map": byName(Schema.Any, new Map([["a", new Set([json()])]])),
   "a map": byName(Schema.ReadonlyMap(Schema.String, Schema.Json), new Map([["a", json()]])),
   "a set": byName(Schema.ReadonlySet(Schema.String), new Set(["a"])),
@@ -197,6 +209,15 @@ it("[FN65] a constant keeps its identity if it is deeply frozen, or has the appl
   assert.notStrictEqual(decoded.free, beside.free)
   const withDefault = unshared(structOf(byTypeDefault(byName(Plan, plan), plan)))
   assert.strictEqual(Schema.decodeSync(withDefault)({ _id: "a" }).field, plan)
+})
+
+it("[FN65] a redacted value is copied, with its label", () => {
+  const secret = Redacted.make(json(), { label: "key" })
+  for (const schema of [Schema.Redacted(Schema.Json, { label: "key" }), Schema.Any]) {
+    const decoded = decodeName(byName(schema, secret))
+    assert.deepStrictEqual([Redacted.value(decoded), decoded.label], [json(), "key"])
+    assert.notStrictEqual(Redacted.value(decoded), Redacted.value(secret))
+  }
 })
 
 it("[FN65] a value with a cycle is copied", () => {
