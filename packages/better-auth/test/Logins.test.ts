@@ -215,6 +215,14 @@ it("[AC24] a field that a user lacks is missing or null, as its schema says", ()
   assert.deepEqual<object>(users, [login, { ...login, image: null }])
 })
 
+it("[FN65] two users do not share a default", () => {
+  const name = Schema.Json.pipe(Schema.withDecodingDefaultKey(Effect.succeed({})))
+  const user = User.make("Me", Schema.Struct({ id: Schema.String, sessionId: Schema.String, name }))
+  const { decodeUser } = Settings.make(user, {})
+  const nameOf = (id: string) => Object(decodeUser(JSON.stringify({ id, sessionId: "s" }))).name
+  assert.notStrictEqual(nameOf("a"), nameOf("b"))
+})
+
 test("[AC24] a user who does not fit the schema is told why", function* () {
   const name = Schema.String.check(Schema.isMaxLength(2))
   const Short = User.make(

@@ -2,6 +2,7 @@
 import * as Checked from "@distri/core/Options"
 import * as User from "@distri/core/rpc/User"
 import * as DistriNode from "@distri/node/DistriNode"
+import { unshared } from "@distri/core/unstable/rpc/codec/unshared"
 import * as Record from "effect/Record"
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
@@ -124,7 +125,7 @@ const decoderOf = (user: User.Any, { fields }: Models.Model) => {
         `a user of better-auth may have no "${name}"; wrap its schema in Schema.optional`
       )
   }
-  const decode = Schema.decodeSync(Schema.toCodecJson(user.schema))
+  const decode = Schema.decodeSync(Schema.toCodecJson(unshared(user.schema)))
   const isKept = (value: unknown, name: string) => value !== null || nullable.has(name)
   return (json: string, options?: SchemaAST.ParseOptions) =>
     decode(

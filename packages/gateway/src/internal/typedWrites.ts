@@ -1,6 +1,7 @@
 /** Decodes the documents of users. The typed API leaves some of these checks to the compiler. */
 import { withIsoDates } from "@distri/core/rpc/codec/isoDates"
 import { InvalidDocument } from "@distri/store/command/Refusal"
+import { unshared } from "@distri/core/unstable/rpc/codec/unshared"
 import * as Effect from "effect/Effect"
 import * as Record from "effect/Record"
 import * as Schema from "effect/Schema"
@@ -22,9 +23,12 @@ export const newDocumentSchema = (schema: Schema.Top): Schema.Top => {
 
 /** Returns a decoder that rejects undeclared fields, since dropping them would lose data. */
 export const strictDecoder = <A>(schema: Schema.Top) => {
-  const decode = Schema.decodeUnknownEffect(withIsoDates(schema) as Schema.Codec<A, unknown>, {
-    onExcessProperty: "error"
-  })
+  const decode = Schema.decodeUnknownEffect(
+    withIsoDates(unshared(schema)) as Schema.Codec<A, unknown>,
+    {
+      onExcessProperty: "error"
+    }
+  )
   return (input: unknown) =>
     Effect.mapError(
       decode(input),

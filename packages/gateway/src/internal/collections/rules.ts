@@ -18,6 +18,7 @@ import {
 } from "@distri/store/command/Refusal"
 import { equals } from "@distri/store/value/Compare"
 import type { Fields } from "@distri/store/value/Value"
+import { unshared } from "@distri/core/unstable/rpc/codec/unshared"
 import * as Effect from "effect/Effect"
 import { memoize } from "effect/Function"
 import * as Record from "effect/Record"
@@ -56,7 +57,7 @@ export const of = memoize((definition: Collection.Any) => {
   const types = typesOf(definition.document)
   const NewDocument = newDocumentSchema(definition.document)
   const decodeNew = strictDecoder<{ readonly _id?: string }>(NewDocument)
-  const decode = Schema.decodeUnknownExit(definition.document)
+  const decode = Schema.decodeUnknownExit(unshared(definition.document))
   const fits = (document: Fields) => decode(document)._tag === "Success"
   const codec = codecOf(definition)
   const check = <E>(request: Request, toError: (mistake: Mistake) => E) => {

@@ -7,6 +7,7 @@ import { own } from "@distri/store/filter/Path"
 import { isObject } from "@distri/store/value/Compare"
 import type { Fields, Value } from "@distri/store/value/Value"
 import type * as Collection from "../../../database/collection/Collection.ts"
+import { decodeCopy } from "../../../database/collection/internal/decodeCopy.ts"
 import { schemaAt } from "../../../database/collection/internal/schemaFields.ts"
 import { similarName } from "../../../similarName.ts"
 import type { FieldIssue } from "../../EditServices.ts"
@@ -36,7 +37,7 @@ export const findIssues = (
   const values = countValues(document)
   if (values > valuesMax) return Effect.succeed([tooLarge])
   const errors = values > allIssuesValuesMax ? "first" : "all"
-  return Schema.decodeUnknownEffect(schema)(document, { errors }).pipe(
+  return decodeCopy(schema, document, { errors }).pipe(
     Effect.flatMap((value) => Schema.encodeUnknownEffect(schema)(value)),
     Effect.match({
       onSuccess: (shown) =>

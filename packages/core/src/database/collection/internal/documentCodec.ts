@@ -4,9 +4,11 @@ import * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
 import * as Predicate from "effect/Predicate"
 import * as Schema from "effect/Schema"
+import * as SchemaAST from "effect/SchemaAST"
 import * as SchemaIssue from "effect/SchemaIssue"
 import { InvalidDocument } from "@distri/store/command/Refusal"
 import type { Document, Fields } from "@distri/store/value/Value"
+import { isPassedThrough } from "../../../rpc/codec/copyDecoded.ts"
 import { unshared } from "../../../rpc/codec/unshared.ts"
 import type { Definition, DocumentSchema } from "../Collection.ts"
 import { DocumentDecodeError } from "../CollectionError.ts"
@@ -46,9 +48,16 @@ export const make = <S extends DocumentSchema>(
   ...makeEncoders(definition.document)
 })
 
+const mayChangeInput = (ast: SchemaAST.AST) =>
+  SchemaAST.toEncoded(ast) !== ast && isPassedThrough(ast)
+
 const makeDecoders = <S extends DocumentSchema>(definition: Definition<S>) => {
   const { collection, document: schema, upgrades = [] } = definition
-  const decodeDocument = Schema.decodeUnknownEffect(unshared(schema))
+  // An attempt that fails must leave the document as it is, for the upgrades.
+  const decodeDocument =
+    upgrades.length > 0 && mayChangeInput(schema.ast)
+      ? (document: Fields) => decodeCopy(schema, document)
+      : Schema.decodeUnknownEffect(unshared(schema))
 
   /** If the document does not fit the current schema, runs the upgrades that it needs and decodes it again. */
   const upgradeAndDecode = Effect.fnUntraced(function* ({ document, rev }: Found) {
@@ -87,7 +96,7 @@ const makeDecoders = <S extends DocumentSchema>(definition: Definition<S>) => {
   }
 
   const check = (document: Fields) =>
-    Effect.mapError(decodeDocument(document), ({ issue }) => toInvalidDocument(issue))
+    Effect.mapError(decodeCopy(schema, document), ({ issue }) => toInvalidDocument(issue))
 
   return { decode, decodeSome, upgrade, hasUpgrades: upgrades.length > 0, check }
 }

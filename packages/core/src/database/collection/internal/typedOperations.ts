@@ -6,9 +6,7 @@
 import * as Clock from "effect/Clock"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
-import { memoize } from "effect/Function"
 import * as Record from "effect/Record"
-import * as Schema from "effect/Schema"
 import type { AST } from "effect/SchemaAST"
 import {
   operatorNames,
@@ -25,6 +23,7 @@ import { parseDuration } from "../../../millisOf.ts"
 import type { Definition, DocumentSchema } from "../Collection.ts"
 import type { Operations } from "../CollectionClient.ts"
 import { constraintsOf } from "./constraints.ts"
+import { decodeCopy } from "./decodeCopy.ts"
 import { completeUpdate, completionOf } from "./defaults/completeUpdate.ts"
 import { defaultIdOf, hasDefaultId } from "./defaults/defaultId.ts"
 import { resolve } from "./defaults/resolve.ts"
@@ -197,10 +196,6 @@ const enforceSchema = Effect.fnUntraced(function* (
   return constraints.length === 0 ? update : { ...update, constraints }
 })
 
-const decoderOf = memoize((field: Schema.Codec<unknown, unknown>) =>
-  Schema.decodeUnknownEffect(field)
-)
-
 const checkValue = (
   schema: DocumentSchema,
   path: string,
@@ -210,7 +205,7 @@ const checkValue = (
   const field = schemaAt(schema.ast, path)
   return field === undefined
     ? Effect.void
-    : Effect.mapErrorEager(decoderOf(field)(value), ({ issue }) =>
+    : Effect.mapErrorEager(decodeCopy(field, value), ({ issue }) =>
         toInvalidDocument(issue, pathInError)
       )
 }

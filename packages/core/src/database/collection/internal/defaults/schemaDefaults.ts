@@ -170,7 +170,7 @@ export const defaultOf = (field: AST, isNew: boolean): Effect.Effect<Value | und
 export const isComputed = memoize(
   (field: AST): boolean =>
     !Exit.isExit(
-      field.context?.constructorDefault ?? Schema.decodeUnknownEffect(aloneOf(field))({})
+      field.context?.constructorDefault ?? Schema.decodeUnknownEffect(unshared(aloneOf(field)))({})
     )
 )
 

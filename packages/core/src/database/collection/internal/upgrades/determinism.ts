@@ -11,6 +11,7 @@ import * as Schema from "effect/Schema"
 import * as Canonical from "@distri/store/value/Canonical"
 import { equals } from "@distri/store/value/Compare"
 import type { Fields } from "@distri/store/value/Value"
+import { decodeCopy } from "../decodeCopy.ts"
 import { convert } from "./conversion.ts"
 import { attempt } from "./samples.ts"
 import type { Any, Step } from "./Step.ts"
@@ -47,9 +48,7 @@ export const findUnstableDefaults = ({ document }: Any): Array<string> =>
     if (name === "_id" || !hasDefault(type)) return []
     const alone = Schema.Struct({ [name]: Schema.make<Schema.Codec<unknown>>(type) })
     const show = () =>
-      Effect.flatMap(Schema.decodeUnknownEffect(alone)({}), (value) =>
-        Schema.encodeUnknownEffect(alone)(value)
-      )
+      Effect.flatMap(decodeCopy(alone, {}), (value) => Schema.encodeUnknownEffect(alone)(value))
     const [early, late] = [earlyMs, lateMs].map((nowMs) => withDate(nowMs, () => attempt(show)))
     return differingField(early as Fields, late as Fields) ?? []
   })

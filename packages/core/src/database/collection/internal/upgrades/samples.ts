@@ -17,6 +17,7 @@ import { normalize, normalizeValue } from "@distri/store/value/Normal"
 import type { Fields, Value } from "@distri/store/value/Value"
 import type { DocumentSchema } from "../../Collection.ts"
 import { declaredFieldsOf, schemaAt } from "../schemaFields.ts"
+import { decodeCopy } from "../decodeCopy.ts"
 import { convert, isNewer, see } from "./conversion.ts"
 import type { Step } from "./Step.ts"
 
@@ -54,9 +55,9 @@ const isStorable = (value: unknown) => Canonical.of(value)._tag === "Canonical"
 
 /** What a program reads from a stored document, encoded again so that it can be compared. */
 const readerOf = (schema: DocumentSchema) => {
-  const [decode, encode] = [Schema.decodeUnknownEffect(schema), Schema.encodeUnknownEffect(schema)]
+  const encode = Schema.encodeUnknownEffect(schema)
   return (stored: Fields | undefined) => {
-    const read = attempt(() => Effect.flatMap(decode(stored), (value) => encode(value)))
+    const read = attempt(() => Effect.flatMap(decodeCopy(schema, stored), (value) => encode(value)))
     return isStorable(read) ? normalize(read as Fields) : undefined
   }
 }
