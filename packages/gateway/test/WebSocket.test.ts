@@ -1,13 +1,17 @@
-import { Collection } from "@distri/core"
+import { Client, CloudNode, Collection, CurrentRequest, Service } from "@distri/core"
 import { Preview } from "@distri/core/database/node/DatabaseServicesV2"
 import { Watch, WatchText } from "@distri/core/database/protocol/WatchService"
+import { WrappedRpcError } from "@distri/core/rpc/Endpoint"
+import { DeadlineExceeded } from "@distri/core/rpc/RpcError"
 import { assert } from "@effect/vitest"
-import { Effect, Fiber, Option, Queue, Schema, Stream } from "effect"
+import { Context, Effect, Fiber, Layer, Option, Queue, Schema, Stream } from "effect"
+import * as RpcGroup from "effect/rpc/RpcGroup"
 import { once } from "node:events"
 import { WebSocket } from "ws"
 import { long } from "../../harness/tags.ts"
 import {
   Absent,
+  bearer,
   Buy,
   byToken,
   Count,
@@ -19,6 +23,7 @@ import {
   Secrets,
   SoldOut,
   start,
+  startGateway,
   Sum,
   test
 } from "./support.ts"
@@ -38,6 +43,32 @@ test("the ordinary Client calls services and streams through the WebSocket", fun
   assert.deepStrictEqual(yield* Stream.runCollect(stream(Count, 2)), [1, 2])
   assert.instanceOf(yield* Effect.flip(Stream.runDrain(stream(Count, 1))), SoldOut)
   assert.strictEqual(yield* upload(Sum, Stream.range(1, 100)), 5050)
+})
+
+test("[FN67] a stopped mutation reports its conflicts and the caller's own key", function* () {
+  const Bill = Service.make("Bill", { repeat: "keyed" })
+  const stop = CurrentRequest.use(({ idempotencyKey = "" }) => {
+    const error = { service: "Bill", started: true, idempotencyKey, conflicts: 6 }
+    return Effect.fail(new WrappedRpcError(new DeadlineExceeded(error)) as never)
+  })
+  const services = RpcGroup.make(Bill)
+  const node = Layer.provide(
+    CloudNode.layer(services, { listen: "127.0.0.1:0" }),
+    Bill.toLayer(() => stop)
+  )
+  const { address } = Context.get(yield* Layer.build(node), CloudNode)
+  const client = Context.get(yield* Layer.build(Client.layer({ seeds: [address] })), Client)
+  const { connect, refuses } = yield* startGateway(client, {
+    ...byToken,
+    services,
+    collections: []
+  })
+  const { call } = yield* connect("ada")
+  const error = (yield* Effect.flip(
+    call(Bill, undefined, { idempotencyKey: "k" })
+  )) as DeadlineExceeded
+  assert.deepEqual([error.service, error.conflicts, error.idempotencyKey], ["Bill", 6, "k"])
+  yield* refuses(504, "stopped after 6 conflicts", "POST /call/Bill", "", bearer("ada"))
 })
 
 test("[DB77] operators see a default through the WebSocket", function* () {

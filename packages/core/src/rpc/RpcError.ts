@@ -159,11 +159,10 @@ export class BodyTooLarge extends Schema.TaggedError<BodyTooLarge>()("BodyTooLar
 export class DeadlineExceeded extends Schema.TaggedError<DeadlineExceeded>()("DeadlineExceeded", {
   service: Schema.String,
   started: Schema.Boolean,
-  idempotencyKey: Schema.optionalKey(Schema.String)
-}) {
+  idempotencyKey: Schema.optionalKey(Schema.String),
   /** Set if the node has stopped a mutation early, because it kept conflicting with other writes. */
-  declare readonly conflicts?: number | undefined
-
+  conflicts: Schema.optionalKey(Schema.Int)
+}) {
   override get message() {
     if (this.conflicts !== undefined)
       return `${this.service} was stopped after ${this.conflicts} conflicts, because other writes keep changing what it reads; shorten its handler, or move the slow work into a job`

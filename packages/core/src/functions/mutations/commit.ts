@@ -115,8 +115,8 @@ const afterLostTurn = (call: Call, keys: ReadonlyArray<string>): ReplyOrRetry =>
   if (verdict !== "Stop") return retry(call, "conflict", keys)
   const { idempotencyKey, sent } = Context.get(context, CurrentRequest)
   const key = pickDefined({ idempotencyKey: sent ? sent.key : idempotencyKey })
-  const error = new DeadlineExceeded({ service, started: true, ...key })
-  return Effect.fail(new WrappedRpcError(Object.assign(error, { conflicts })))
+  const error = new DeadlineExceeded({ service, started: true, conflicts, ...key })
+  return Effect.fail(new WrappedRpcError(error))
 }
 
 /** Names no document, because an id may be a secret. */
