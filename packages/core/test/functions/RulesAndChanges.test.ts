@@ -15,6 +15,7 @@ import {
   test,
   Tickets
 } from "./tenants.ts"
+import { tagOf } from "./mutations.ts"
 import { removeField } from "./referring.ts"
 
 const Before = Schema.Struct({ _id: Schema.String, status: Schema.String })
@@ -49,6 +50,79 @@ test("[DB70] a rule sees a field that only an upgrade supplies", function* (take
     1
   )
 })
+
+const Named = Schema.Struct({ _id: Schema.String, by: Schema.String, name: Schema.String })
+const Slugged = Schema.Struct({ ...Named.fields, slug: Schema.String })
+class OldPages extends Collection.make("pages", { document: Named }) {}
+class Pages extends Collection.make("pages", {
+  document: Slugged,
+  upgrades: [Collection.upgrade(Named, (it) => ({ ...it, slug: it.name.toLowerCase() }))],
+  indexes: [{ name: "slug", keys: ["slug"], unique: true }]
+}) {}
+
+const notOfBob = () => Effect.succeed({ by: { $ne: "bob" } })
+
+test("[AC4] an upsert neither returns nor changes a hidden document, outdated or not", function* () {
+  const rules = Pages.rules(Me, { read: notOfBob, write: own })
+  const { call, store } = yield* start(
+    Layer.mergeAll(lookup, Tickets.rules(Me, { read: inOrgs }), rules)
+  )
+  const pages = db(Pages)
+  yield* store(pages.add({ _id: "new", by: "bob", name: "new", slug: "new" }))
+  yield* store(db(OldPages).add({ _id: "old", by: "bob", name: "old" }))
+  for (const key of ["new", "old"])
+    for (const filter of [{ _id: key }, { slug: key }])
+      for (const [by, outcome] of Object.entries({ ada: "DuplicateKey", amy: "NotAuthorized" })) {
+        const changes = { set: { by, name: "", slug: key } }
+        const upsert = pages.findOneAndUpdate(filter, changes, { upsert: true })
+        assert.equal(yield* call(Run, tagOf(upsert)), outcome)
+      }
+  assert.equal(yield* call(Look, pages.count()), 0)
+})
+
+for (const hasIndex of [false, true])
+  test(`[AC4] a forbidden write of an outdated document is refused whether its key is taken or not, ${hasIndex ? "with" : "without"} the index`, function* () {
+    const rules = Pages.rules(Me, { read: notOfBob, write: own })
+    const { call, store } = yield* start(
+      Layer.mergeAll(lookup, Tickets.rules(Me, { read: inOrgs }), rules)
+    )
+    const pages = db(Pages)
+    const takenNames = ["ada-taken", "amy-taken"]
+    if (hasIndex)
+      yield* store(pages.addAll(takenNames.map((slug) => ({ by: "bob", name: "", slug }))))
+    else yield* store(db(OldPages).addAll(takenNames.map((name) => ({ by: "bob", name }))))
+    for (const name of [...takenNames, "ada-free", "amy-free"])
+      yield* store(db(OldPages).add({ _id: name, by: name.slice(0, 3), name }))
+
+    const outcomes: Record<string, unknown> = {}
+    for (const key of ["free", "taken"]) {
+      const [mine, foreign] = [`ada-${key}`, `amy-${key}`]
+      const [giveAway, seize] = [{ set: { by: "amy" } }, { set: { by: "ada" } }]
+      for (const [name, write] of Object.entries({
+        giveById: pages.update(mine, giveAway),
+        giveIf: pages.update(mine, giveAway, { if: { slug: mine } }),
+        giveByName: pages.updateAll({ name: mine, by: "ada" }, giveAway),
+        giveBySlug: pages.updateAll({ slug: mine }, giveAway),
+        seizeById: pages.update(foreign, seize),
+        seizeByName: pages.updateAll({ name: foreign }, seize),
+        seizeBySlug: pages.updateAll({ slug: foreign }, seize),
+        deleteBySlug: pages.deleteAll({ slug: foreign }),
+        upsert: pages.update(
+          `new-${key}`,
+          { set: { by: "amy", name: "", slug: mine } },
+          { upsert: true }
+        )
+      }))
+        outcomes[`${name} ${key}`] = yield* call(Run, tagOf<unknown, any, any>(write))
+    }
+    assert.deepEqual(
+      Object.entries(outcomes).filter(([, it]) => it !== "NotAuthorized"),
+      []
+    )
+    if (!hasIndex) return
+    const allowed = pages.update("ada-taken", { set: { name: "" } }, { if: { slug: "ada-taken" } })
+    assert.equal(yield* call(Run, tagOf(allowed)), "DuplicateKey")
+  })
 
 class Replies extends Collection.make("replies", {
   document: Schema.Struct({ _id: Schema.String, ticket: Schema.String, by: Schema.String }),
