@@ -1,6 +1,6 @@
 /** Writes continue during a snapshot, also if it is much slower than the writers. */
 import { assert } from "@effect/vitest"
-import { Clock, Context, Effect, Exit, Layer, Logger, Metric, Option } from "effect"
+import { Clock, Context, Effect, Exit, Fiber, Layer, Logger, Metric, Option } from "effect"
 import { Schedule, Schema, Scope, Stream } from "effect"
 import { RpcGroup } from "effect/rpc"
 import { address, Base, startClient } from "../../../harness/cloud.ts"
@@ -39,6 +39,8 @@ const until = <E>(what: string, holds: Effect.Effect<boolean, E>) =>
     Effect.timeoutOrElse({ duration: "1 minute", orElse: () => Effect.die(`not ${what}`) })
   )
 
+type Delay = (operation: string, path: string) => Effect.Effect<void>
+
 const startCloud = Effect.fnUntraced(function* (size: number) {
   const scopes = yield* Scope.fork(yield* Effect.scope, "parallel")
   const ports = Array.from({ length: size }, (_, at) => at + 1)
@@ -47,9 +49,9 @@ const startCloud = Effect.fnUntraced(function* (size: number) {
   const logger = Logger.make(({ message }) => void warnings.push(String(message)))
   /** How long each snapshot takes on each node. */
   const slow = { ms: 0 }
-  const delay = (operation: string, path: string) =>
+  const slowRenames: Delay = (operation, path) =>
     operation === "rename" && path.includes("snapshot") ? Effect.sleep(slow.ms) : Effect.void
-  const start = Effect.fnUntraced(function* (port: number) {
+  const start = Effect.fnUntraced(function* (port: number, delay = slowRenames) {
     const scope = yield* Scope.fork(scopes)
     const facts: Simulator = {}
     const context = yield* CloudNode.layer(RpcGroup.make(), {
@@ -87,7 +89,7 @@ const startCloud = Effect.fnUntraced(function* (size: number) {
         )
     }
   })
-  const nodes = yield* Effect.forEach(ports, start, { concurrency: "unbounded" })
+  const nodes = yield* Effect.forEach(ports, (port) => start(port), { concurrency: "unbounded" })
   const client = yield* startClient(ports, size)
   yield* client.collection(Notes).add({ _id: "first", text: "" })
   yield* Effect.sleep("1 second")
@@ -95,7 +97,7 @@ const startCloud = Effect.fnUntraced(function* (size: number) {
   const leader = nodes.find(({ port }) => address(port) === name)!
   const followers = nodes.filter((node) => node !== leader)
   const throttled = () => warnings.filter((line) => line.includes("slows down writes"))
-  return { client, followers, leader, nodes, slow, start, throttled }
+  return { client, followers, leader, nodes, slow, start, throttled, warnings }
 })
 
 type Cloud = Effect.Success<ReturnType<typeof startCloud>>
@@ -241,5 +243,53 @@ for (const isDuringSnapshot of [false, true])
       assert.isAbove(yield* throttledSeconds("catchUp"), 3)
       yield* write(cloud, logWrites)
       assert.isFalse(yield* leader.retains(behindAt + 10))
+    }
+  )
+
+/** Replaces one document up to ten times a second. Returns how long the writes have waited in total. */
+const replaceFor = Effect.fnUntraced(function* ({ client }: Cloud, durationMs: number) {
+  const endMs = (yield* Clock.currentTimeMillis) + durationMs
+  let waitedMs = 0
+  for (let at = 0; (yield* Clock.currentTimeMillis) < endMs; at += 1) {
+    const startMs = yield* Clock.currentTimeMillis
+    yield* client.collection(Notes).update("first", { set: { text: `${at}`.padEnd(40_000) } })
+    waitedMs += (yield* Clock.currentTimeMillis) - startMs
+    yield* Effect.sleep(100)
+  }
+  return waitedMs
+})
+
+for (const [what, stuckAt, stepMs] of [
+  ["hangs", "rename", 150_000],
+  ["crawls", "writeAt", 8000]
+] as const)
+  long(test)(
+    `[RL26] a follower whose download ${what} slows writers only for a while`,
+    function* () {
+      const cloud = yield* startCloud(3)
+      const { followers, leader, start, throttled, warnings } = cloud
+      yield* followers[0]!.stop
+      yield* write(cloud, 2 * logWrites)
+      let isStuck = true
+      const delay: Delay = (operation, path) =>
+        isStuck && operation === stuckAt && path.includes("snapshot")
+          ? Effect.sleep(stepMs)
+          : Effect.void
+      const starting = yield* Effect.forkChild(start(followers[0]!.port, delay))
+      yield* replaceFor(cloud, 100_000)
+      assert.isNotEmpty(throttled())
+      assert.isBelow(yield* replaceFor(cloud, 30_000), 3000)
+      assert.lengthOf(
+        warnings.filter((line) => line.includes("catches up too slowly")),
+        1
+      )
+
+      isStuck = false
+      const follower = yield* Fiber.join(starting)
+      const index = leader.version()
+      yield* until(
+        "caught up",
+        Effect.sync(() => follower.version() >= index)
+      )
     }
   )

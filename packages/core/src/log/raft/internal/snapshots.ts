@@ -11,7 +11,7 @@ import type { LogIndex } from "@distri/raft/LogIndex"
 import type { Snap } from "@distri/raft/Message"
 import type { LogView } from "@distri/raft/RaftView"
 import type { SnapshotMeta } from "@distri/raft/SnapshotMeta"
-import { type Backlog, backlogOf } from "../pure/WritePace.ts"
+import * as WritePace from "../pure/WritePace.ts"
 import type { CommittedEntries, ConfigurationHistory } from "./committedEntries.ts"
 import type { OutgoingTransfers } from "./snapshotTransfer.ts"
 
@@ -49,9 +49,14 @@ export class Snapshots {
   #neededUntilMs = -Infinity
   /** The highest index that was to be compacted, even if its entry is held. */
   #wantedThrough: LogIndex = 0
+  /** Nothing is held any more for a node that needs the entries after this index, or after a lower one. */
+  #abandonedThrough: LogIndex = -1
+  #patience = WritePace.fullPatience
+  #tickedAtMs: number
 
   constructor(options: Options) {
     this.#options = options
+    this.#tickedAtMs = options.nowMs()
   }
 
   /** The newest written snapshot, not counting the empty one that a cloud starts with (reference ""). */
@@ -63,17 +68,31 @@ export class Snapshots {
   }
 
   /** What the writers must be slowed for, if anything. */
-  get backlog(): Backlog | undefined {
+  get backlog(): WritePace.Backlog | undefined {
+    if (this.#writes.size === 0 && this.#heldAfter === Infinity) return undefined
+    const usage = this.#usage
+    return WritePace.backlogOf(this.#patience.restMs > 0 ? { ...usage, heldBytes: 0 } : usage)
+  }
+
+  /** Limits what the writers give up for nodes that catch up (RL26). Returns true if it stops slowing them for those. */
+  tick(nowMs: number): boolean {
+    const [before, usage] = [this.#patience, this.#usage]
+    this.#patience = WritePace.patienceAfter(before, usage, nowMs - this.#tickedAtMs)
+    this.#tickedAtMs = nowMs
+    if (WritePace.holdsTooMuch(usage)) this.#abandonedThrough = this.#heldAfter
+    return before.restMs === 0 && this.#patience.restMs > 0
+  }
+
+  get #usage(): WritePace.Usage {
     const { committed, isMemory, retainedMaxBytes } = this.#options
     const heldAfter = this.#heldAfter
     const [write] = this.#writes
-    if (write === undefined && heldAfter === Infinity) return undefined
-    return backlogOf({
+    return {
       retainedMaxBytes,
       heldBytes: heldAfter === Infinity ? 0 : committed.bytesAfter(heldAfter),
       unsavedBytes: write === undefined || isMemory ? 0 : committed.addedBytes - write.startBytes,
       snapshotBytes: Math.max(write?.bytes ?? 0, this.latestWritten?.bytes ?? 0)
-    })
+    }
   }
 
   /** The entries after this index are held. A snapshot whose next entry is gone already is of no use to anyone. */
@@ -83,7 +102,8 @@ export class Snapshots {
     if (!isNeeded && transfers.isEmpty) return Infinity
     const needed = isNeeded ? [...this.#writes, this.latestWritten] : []
     const indexes = [...needed.map((snapshot) => snapshot?.index ?? Infinity), ...transfers.indexes]
-    return Math.min(...indexes.filter((index) => index >= log.firstIndex - 1))
+    const lowest = Math.max(log.firstIndex - 1, this.#abandonedThrough + 1)
+    return Math.min(...indexes.filter((index) => index >= lowest))
   }
 
   /** Asks for a snapshot, and holds the entries after it for a while. */

@@ -67,6 +67,14 @@ export class Throttle {
     this.#sendUpTo(Infinity)
   }
 
+  warnOfSlowCatchUp(): void {
+    this.#options.fork(
+      Effect.logWarning(
+        "another node catches up too slowly, so writes no longer wait for it, and it may stay behind while there are many. Check its disk and its network connection, or raise log.retainedMaxBytes"
+      )
+    )
+  }
+
   #sendUpTo(atMs: number): void {
     const count = this.#waiting.findLastIndex(({ dueAtMs }) => dueAtMs <= atMs) + 1
     for (const { send } of this.#waiting.splice(0, count)) send()
