@@ -1,0 +1,25 @@
+/** The leader's queue of advisory locks. */
+import { assert } from "@effect/vitest"
+import * as Clock from "effect/Clock"
+import * as Effect from "effect/Effect"
+import { simulated } from "../../../harness/simulated.ts"
+import * as Reservations from "../../src/database/node/internal/transaction/reservations.ts"
+import { sharedPrefix } from "../../src/database/protocol/internal/transaction/protocol.ts"
+
+const keys = ["items/tea"]
+
+for (const isLastReleased of [false, true])
+  simulated(
+    `[FN66] each of several equal reservations expires${isLastReleased ? ", also if the last is released" : ""}`,
+    () =>
+      Effect.gen(function* () {
+        const { reserve } = yield* Reservations.make
+        const startMs = yield* Clock.currentTimeMillis
+        for (const name of ["a", "b", "c"])
+          yield* reserve({ transaction: sharedPrefix + name, keys, leaseMs: 1000 })
+        if (isLastReleased)
+          yield* reserve({ transaction: `${sharedPrefix}c`, keys: [], leaseMs: 0 })
+        yield* Effect.timeoutOption(reserve({ transaction: "d", keys, leaseMs: 1000 }), "1 minute")
+        assert.closeTo((yield* Clock.currentTimeMillis) - startMs, 1000, 10)
+      }).pipe(Effect.scoped)
+  )
