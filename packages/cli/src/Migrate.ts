@@ -19,12 +19,18 @@ import {
 import { failCommand } from "./Program.ts"
 import * as Progress from "./Progress.ts"
 
-/** The leader if it has the service, since only that knows when it will migrate. */
+/**
+ * The leader if it has the service, since only that knows when it will migrate. A node that is not reported as ready is
+ * the last choice: it may have just started, and otherwise the call fails.
+ */
 const findNode = Effect.map(discoverViews, (views) => {
-  const offering = views
-    .filter(({ info, status }) => status === "up" && info.state === "ready")
-    .filter(({ info }) => info.services.some(({ name }) => name === ListMigrations._tag))
-  return (offering.find(({ info }) => info.role === "leader") ?? offering[0])?.info.node
+  const offering = views.filter(({ info }) =>
+    info.services.some(({ name }) => name === ListMigrations._tag)
+  )
+  const up = offering.filter(({ status }) => status === "up")
+  const ready = up.filter(({ info }) => info.state === "ready")
+  const leader = ready.find(({ info }) => info.role === "leader")
+  return (leader ?? ready[0] ?? up[0] ?? offering[0])?.info.node
 })
 
 const showStatus = Effect.fnUntraced(function* (all: ReadonlyArray<MigrationStatus>) {

@@ -33,6 +33,13 @@ long(it.live)("[CM18] migrate needs no code, and names the documents that fail",
   })
 )
 
+it.live("[CM18] migrate works before a new node has reported that it is ready", () =>
+  Effect.gen(function* () {
+    const { json } = yield* startNode({ collections: [Prices] })
+    assert.deepInclude((yield* json("migrate"))[0], { collection: "prices" })
+  })
+)
+
 it.live("[CM18] migrate and db cascades say so if the nodes have nothing of the kind", () =>
   Effect.gen(function* () {
     const { succeed } = yield* startNode()
