@@ -49,3 +49,22 @@ long(it.live)(
       for (const each of trials) assert.deepInclude(each, { plan: "free", until: { $date: end } })
     })
 )
+
+long(it.live)("[DB85] a document that an operator adds gets the default of its id", () =>
+  Effect.gen(function* () {
+    let count = 0
+    const _id = Text.check(Schema.isPattern(/^key-/)).pipe(
+      withConstructorDefault(Effect.sync(() => `key-${++count}`))
+    )
+    const Keys = Collection.make("keys", { document: Struct({ _id, name: Text }) })
+    const { json, succeed, text } = yield* startNode({ collections: [Keys] })
+    const added = yield* text('db add keys {"name":"a"}')
+    yield* succeed("db import keys", { stdin: '{"name":"b"}\n{"name":"c"}' })
+    const stdin = '{"_id":"key-own","name":"d"}\n{"name":"e"}'
+    for (const _ of [1, 2]) yield* succeed("db import keys --on-conflict replace", { stdin })
+    const ids = (yield* json("db find keys")).map((each) => each._id)
+    assert.lengthOf(ids, 6)
+    assert.includeMembers(ids, [added, "key-own"])
+    for (const id of ids) assert.match(id, /^key-/)
+  })
+)

@@ -36,7 +36,7 @@ import { editOne } from "./operatorWrites.ts"
 import { describeProgram } from "./shapes.ts"
 import * as StoredTypes from "./storedTypes.ts"
 import { unpack, unpackAs } from "./unpack.ts"
-import { placeholderId, upgraded } from "./wholeDocuments.ts"
+import { identify, upgraded } from "./wholeDocuments.ts"
 
 export const layer = (collections: ReadonlyArray<Collection.Any>) =>
   Layer.unwrap(
@@ -113,11 +113,10 @@ const checkAll = Effect.fnUntraced(function* (
   if (definition === undefined) return []
   const earlier = before && (yield* documentsIn(before))
   const found = yield* Effect.forEach(yield* documentsIn(documents), (document, position) =>
-    Effect.map(
-      Effect.flatMap(upgraded(definition, { _id: placeholderId, ...document }), (current) =>
-        findIssues(definition, current, earlier?.[position])
-      ),
-      (issues) => ({ position, issues })
+    identify(definition, document).pipe(
+      Effect.flatMap(({ identified }) => upgraded(definition, identified)),
+      Effect.flatMap((current) => findIssues(definition, current, earlier?.[position])),
+      Effect.map((issues) => ({ position, issues }))
     )
   )
   return found.filter(({ issues }) => issues.length > 0)

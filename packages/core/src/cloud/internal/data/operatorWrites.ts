@@ -15,7 +15,7 @@ import { type DbOperation, DbWrite } from "../../../functions/DbWrite.ts"
 import { type EditByFilter, EditRefused } from "../../BulkEditServices.ts"
 import { DocumentMisfit, type Edit } from "../../EditServices.ts"
 import { findIssues } from "./misfits.ts"
-import { type Origin, placeholderId, toStored, upgraded } from "./wholeDocuments.ts"
+import { identify, type Origin, toStored, upgraded } from "./wholeDocuments.ts"
 
 /** An export or a backup may have the fields of another release, so any field passes there. */
 const known = (origin: Origin, before: Fields = {}) => (origin === "operator" ? before : undefined)
@@ -35,10 +35,13 @@ export const toAdd = Effect.fnUntraced(function* (
   given: Fields,
   origin: Origin
 ) {
-  const whole = yield* toStored(definition, { _id: placeholderId, ...given }, origin, known(origin))
+  const { identified, newId } = yield* identify(definition, given)
+  const isNew = !("_id" in given)
+  const whole = yield* toStored(definition, identified, origin, known(origin), isNew)
   const { _id, ...withoutId } = whole
-  const document: Fields = "_id" in given ? whole : withoutId
-  return { _tag: "AddDocument", collection: definition.collection, document } as const
+  const document: Fields = isNew ? withoutId : whole
+  const { collection } = definition
+  return { _tag: "AddDocument", collection, document, ...(newId && { newId }) } as const
 })
 
 export const editOne = Effect.fnUntraced(function* (

@@ -4,6 +4,10 @@ import { equals } from "@distri/store/value/Compare"
 import * as LogIndex from "@distri/store/value/LogIndex"
 import type { Fields } from "@distri/store/value/Value"
 import type * as Collection from "../../../database/collection/Collection.ts"
+import {
+  defaultIdOf,
+  hasDefaultId
+} from "../../../database/collection/internal/defaults/defaultId.ts"
 import { complete, valueAt } from "../../../database/collection/internal/defaults/schemaDefaults.ts"
 import { currentForm } from "../../../database/collection/internal/upgrades/currentForm.ts"
 import { chainOf, withMissing } from "../../../database/collection/internal/upgrades/Step.ts"
@@ -13,18 +17,26 @@ import { findIssues, isTooLarge, misspelled, tooLarge } from "./misfits.ts"
 /** What the operator types is new if it can be. A backup has stored documents. An import may have either. */
 export type Origin = "operator" | "import" | "backup"
 
-/** Stands for an id that the database will make. */
-export const placeholderId = "0".repeat(26)
+/** Stands for a ULID that the database will make. */
+const placeholderId = "0".repeat(26)
+
+/** Gives a document without an `_id` one for its checks. `newId` is the schema's default, if there is one (DB85). */
+export const identify = Effect.fnUntraced(function* (definition: Collection.Any, given: Fields) {
+  const { ast } = definition.document
+  const newId = "_id" in given || !hasDefaultId(ast) ? undefined : yield* defaultIdOf(ast, given)
+  return { identified: { _id: newId ?? placeholderId, ...given } as Fields, newId }
+})
 
 export const upgraded = (definition: Collection.Any, document: Fields) =>
   currentForm(definition, { document, rev: LogIndex.start })
 
-/** Returns the current form. `before` is as for `findIssues`. */
+/** Returns the current form. `before` is as for `findIssues`. A document `isNew` if it came without an id. */
 export const toStored = Effect.fnUntraced(function* (
   definition: Collection.Any,
   given: Fields,
   origin: Origin,
-  before: Fields | undefined
+  before: Fields | undefined,
+  isNew = false
 ) {
   const refuse = (issues: ReadonlyArray<FieldIssue>) =>
     new DocumentMisfit({ collection: definition.collection, issues })
@@ -42,8 +54,6 @@ export const toStored = Effect.fnUntraced(function* (
   if (issues.length > 0) return oldIssues.length === 0 ? old : yield* refuse(issues)
   const fresh = yield* upgraded(definition, filled)
   if (origin === "operator" || oldIssues.length > 0) return fresh
-  // An exported document has an id.
-  const isNew = given["_id"] === placeholderId
   const advice = "complete the document if it is new, and store it unchecked if it is old"
   if ((yield* findIssues(definition, given, undefined)).length === 0) {
     const expiry = definition.expires?.split(".")
