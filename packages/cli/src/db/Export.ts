@@ -9,7 +9,7 @@ import * as Files from "../Files.ts"
 import { force, optionalFlag, textFlag } from "../Flags.ts"
 import { toCsv } from "../formats/csvWriter.ts"
 import { toArray, toLines } from "../formats/jsonRecords.ts"
-import { describe, noteIgnored, plural, report } from "../Output.ts"
+import { describe, note, noteIgnored, plural, report } from "../Output.ts"
 import { print, StandardStreams, failCommand, warn as printToStderr } from "../Program.ts"
 import * as Progress from "../Progress.ts"
 import {
@@ -20,12 +20,29 @@ import {
   suggestCollection
 } from "./Arguments.ts"
 import { warnReader } from "./filterChecks.ts"
+import { versionTagsOf } from "./schema/fields.ts"
+import { describeDocuments } from "./schema/records.ts"
 
 const formats = ["jsonl", "json", "csv"] as const
 
 /** Matches `users.csv`, but neither a JSON filter nor `@filter.json`. */
 const fileNamePattern = /^[^@{].*\.\w+$/
 const unsupportedExtensionPattern = /\.(gz|zip|xlsx?|tsv)$/i
+
+/** The tags that show an import which schema the exported `fields` have (CM32). A read must also work without them. */
+const tagsFor = Effect.fnUntraced(
+  function* (collection: string, fields: ReadonlyArray<string>) {
+    const types = fields.length > 0 ? yield* describeDocuments(collection) : undefined
+    const converted = fields.find((path) => types?.converted?.includes(path.split(".")[0]!))
+    if (types === undefined || converted === undefined) return []
+    const tags = versionTagsOf(types).filter((name) => !fields.includes(name))
+    if (tags.length > 0)
+      yield* note(`also exporting ${tags.join(", ")}, because an upgrade may convert ${converted}`)
+    return tags
+  },
+  Effect.timeout("2 seconds"),
+  Effect.orElseSucceed(() => [])
+)
 
 export const exportCommand = Command.make(
   "export",
@@ -49,7 +66,8 @@ export const exportCommand = Command.make(
       )
     const formatOfExtension = formats.find((name) => out.toLowerCase().endsWith(`.${name}`))
     const format = flags.format ?? formatOfExtension ?? "jsonl"
-    const query = yield* queryOf(flags)
+    const fields = [...flags.fields, ...(yield* tagsFor(flags.collection, flags.fields))]
+    const query = yield* queryOf({ ...flags, fields })
     yield* warnReader(query)
     const readOptions = consistencyOf(local)
     const expectedTotal = Math.min(
@@ -72,7 +90,7 @@ export const exportCommand = Command.make(
       : Progress.ofItems(counted, "exporting", expectedTotal)
     const text =
       format === "csv"
-        ? toCsv(documents, flags.fields)
+        ? toCsv(documents, fields)
         : format === "json"
           ? toArray(documents)
           : toLines(documents)

@@ -32,6 +32,7 @@ import { announce, checkRecords, hasSchema, unchecked } from "./checks.ts"
 import { columnTypeOf, pathOf } from "./schema/fields.ts"
 import { applySchema, canPreview, fetchTypes } from "./schema/records.ts"
 import { listChecked } from "./dataPath.ts"
+import type * as EarlierRows from "./earlierRows.ts"
 import * as Loading from "./loading.ts"
 import * as PartialRows from "./partialRows.ts"
 import * as Patching from "./patching.ts"
@@ -44,7 +45,6 @@ interface ReadOptions {
   readonly encoding: string | undefined
   readonly format: string | undefined
   readonly idField: string | undefined
-  readonly ignoreBlanks: boolean
   readonly isUpdate: boolean
   readonly unchecked: boolean
 }
@@ -67,6 +67,10 @@ export const importCommand = Command.make(
       "ignore-blanks",
       "With --on-conflict update, an empty cell, an empty string or null keeps the stored value"
     ),
+    assumeCurrent: booleanFlag(
+      "assume-current",
+      "With --on-conflict update, states that the file is not from before a migration"
+    ),
     dryRun: booleanFlag(
       "dry-run",
       "Prints the documents, or the changes of an update, instead of writing them. Works without a cloud, but uses the cloud's schema if --address or DISTRI_NODES is set"
@@ -84,6 +88,7 @@ export const importCommand = Command.make(
     unchecked
   },
   Effect.fnUntraced(function* ({
+    assumeCurrent,
     collection,
     csv,
     dryRun,
@@ -101,12 +106,14 @@ export const importCommand = Command.make(
       )
     if (file === "-" && (yield* StandardStreams).stdin.isTTY)
       return yield* failCommand("name a file, or pipe the documents in")
-    if (ignoreBlanks && onConflict !== "update")
-      return yield* failCommand("--ignore-blanks needs --on-conflict update")
+    const isUpdate = onConflict === "update"
+    if ((ignoreBlanks || assumeCurrent) && !isUpdate)
+      return yield* failCommand(
+        `${ignoreBlanks ? "--ignore-blanks" : "--assume-current"} needs --on-conflict update`
+      )
     const hasCloud = !dryRun || (yield* canPreview)
     const types = hasCloud ? yield* fetchTypes(collection) : undefined
-    const isUpdate = onConflict === "update"
-    const options = { csv, encoding, format, idField, ignoreBlanks, isUpdate, unchecked }
+    const options = { csv, encoding, format, idField, isUpdate, unchecked }
     const { isCsv, records } = yield* readRecords(file, types, options)
     const inputCounts = yield* validateAndCount(records, onConflict)
     const mayBeWrapper = inputCounts.total === 1 && !isCsv && format !== "jsonl"
@@ -117,7 +124,13 @@ export const importCommand = Command.make(
         `no document has an _id, so --on-conflict ${onConflict} would add all of them as new; name the field that identifies them with --id FIELD`
       )
     if (hasCloud && isUpdate)
-      return yield* update(collection, records, inputCounts.total, { ...options, dryRun, types })
+      return yield* update(collection, records, inputCounts.total, {
+        assumeCurrent,
+        dryRun,
+        ignoreBlanks,
+        types,
+        unchecked
+      })
     const how = { onConflict, unchecked } as WriteOptions
     if (dryRun && hasCloud)
       yield* Effect.provide(checkOnNode(collection, records, how), clientLayer)
@@ -312,12 +325,12 @@ const update = Effect.fnUntraced(function* (
   collection: string,
   records: Records,
   total: number,
-  options: ReadOptions & { readonly dryRun: boolean; readonly types: StoredTypes | undefined }
+  options: EarlierRows.Options & { readonly dryRun: boolean; readonly unchecked: boolean }
 ) {
-  const { dryRun, ignoreBlanks, types, unchecked } = options
+  const { dryRun, unchecked } = options
   const checked = yield* listCheckedForUpdate(collection, unchecked)
   const target = yield* Patching.open(checked, collection)
-  const prepared = yield* PartialRows.prepareUpdate(target, records, types, ignoreBlanks)
+  const prepared = yield* PartialRows.prepareUpdate(target, records, options)
   if (!dryRun) {
     if (!checked.has(collection)) yield* createIfMissing(collection)
     yield* announce(`imports fields of ${plural(total, "document")} into "${collection}"`)

@@ -19,17 +19,23 @@ import {
 import { fill, insideList, requiresValue, type Row } from "./schema/conform.ts"
 
 /** A cell without a value is empty. */
-export type Cell = Change
+export interface Cell extends Change {
+  /** Whether it is a column of a CSV file that has none for a field around it. */
+  readonly isLoneColumn?: boolean
+}
 
 const isInside = (path: Path, parent: Path) =>
   path.length > parent.length && startsWith(path, parent)
 
 export const cellsOf = (row: Row, current: Fields, ignoresBlanks: boolean): ReadonlyArray<Cell> => {
-  const { emptyCells, idField, nulls = [], values = row.document } = row
+  const { dottedColumns = [], emptyCells, idField, nulls = [], values = row.document } = row
+  const blanks = [...(emptyCells?.paths ?? []), ...nulls]
+  const isLone = (path: Path) =>
+    dottedColumns.some((column) => startsWith(path, column)) &&
+    !blanks.some((blank) => isInside(path, blank))
   const filled = leavesOf(values)
     .filter((path) => !nulls.some((other) => isInside(other, path)))
-    .map((path) => ({ path, value: valueAt(values, path) }))
-  const blanks = [...(emptyCells?.paths ?? []), ...nulls]
+    .map((path) => ({ path, value: valueAt(values, path), isLoneColumn: isLone(path) }))
   const hasObject = (path: Path) => isObject(valueAt(current, path))
   // An export has a column for an object beside those for its fields, if a document has another value there.
   const empty = blanks.filter(
@@ -79,10 +85,10 @@ const removed = (fields: Fields, path: Path): Fields => {
   return isEmpty ? removed(result, parent) : result
 }
 
-/** The items of a list may have moved, so no cell may change one by its position. */
-const findListIssue = (current: Fields, { path, value }: Cell) => {
+/** The items of a list may have moved, so no cell may change one by its position. Nor is `lines.note` a new `lines`. */
+const findListIssue = (current: Fields, { isLoneColumn, path, value }: Cell) => {
   const depth = path.findIndex((_, at) => Array.isArray(valueAt(current, path.slice(0, at))))
-  if (depth < 0 || !/^\d+$/.test(path[depth]!)) return undefined
+  if (depth < 0 || !(isLoneColumn || /^\d+$/.test(path[depth]!))) return undefined
   const list = path.slice(0, depth)
   const items = { ...(valueAt(current, list) as object) }
   const changes = value !== undefined || (valueAt(items, path.slice(depth)) ?? "") !== ""

@@ -1,12 +1,17 @@
 /**
  * Converts the rows of an update that are written in an earlier schema, such as an export from before a migration,
- * or refuses the file (CM32). A node classifies each row. The other rows decide about one that is ambiguous.
+ * or refuses the file (CM32). A node classifies each row. The other rows may show that an ambiguous row is old,
+ * but never that it is current: an export from before a migration can have documents of both schemas.
  */
 import { Client } from "@distri/core"
 import { isOffered } from "@distri/core/client/editing"
-import { ClassifyRows, type RowForm } from "@distri/core/unstable/cloud/BulkEditServices"
+import {
+  type Classification,
+  ClassifyRows,
+  type RowForm
+} from "@distri/core/unstable/cloud/BulkEditServices"
 import type { StoredTypes } from "@distri/core/unstable/cloud/StoredTypes"
-import { equals } from "@distri/store/value/Compare"
+import { equals, isObject } from "@distri/store/value/Compare"
 import type { Decoded } from "@distri/store/value/Json"
 import * as Packed from "@distri/store/value/Packed"
 import type { Document, Fields } from "@distri/store/value/Value"
@@ -16,11 +21,12 @@ import { note, plural } from "../Output.ts"
 import { failCommand, type UserError } from "../Program.ts"
 import * as Progress from "../Progress.ts"
 import { inRequests } from "../restore/upgrading.ts"
+import { listUpgraded } from "./Cascades.ts"
 import { type Cell, cellsOf } from "./cells.ts"
-import { applied, changesAt, leavesOf, startsWith, valueAt } from "./fieldChanges.ts"
+import { applied, changesAt, leavesOf, type Path, startsWith, valueAt } from "./fieldChanges.ts"
 import * as Patching from "./patching.ts"
 import type { Row } from "./schema/conform.ts"
-import { markersOf, tagsOf } from "./schema/fields.ts"
+import { markersOf, tagsOf, typeAt } from "./schema/fields.ts"
 
 interface Question {
   readonly row: Row
@@ -37,13 +43,19 @@ interface Conversion {
 /** The first row of its kind. */
 type Example = RowForm & { readonly line: number }
 
+export interface Options {
+  readonly types: StoredTypes | undefined
+  readonly ignoreBlanks: boolean
+  readonly assumeCurrent: boolean
+}
+
 /** Reads `rows` once. Returns the function that converts the cells of a row. */
 export const survey = Effect.fnUntraced(function* (
   target: Patching.Target,
   rows: Stream.Stream<Row, UserError>,
-  types: StoredTypes | undefined,
-  ignoresBlanks: boolean
+  options: Options
 ) {
+  const { assumeCurrent, types } = options
   const conversions = new Map<string, Conversion>()
   const toCurrent = ({ document }: Row, cells: ReadonlyArray<Cell>) => {
     const conversion = conversions.get(document["_id"] as string)
@@ -53,102 +65,93 @@ export const survey = Effect.fnUntraced(function* (
     )
     return [...conversion.cells, ...kept]
   }
-  if (!types?.earlier.length || !target.checked.has(target.collection)) return toCurrent
+  const { checked, collection } = target
+  if (!types || !checked.has(collection) || !(yield* listUpgraded).includes(collection))
+    return toCurrent
 
-  const tags = tagsOf(types.current)
-  // An empty tag marks an old row, even if blanks are ignored.
-  const cellsFor = (row: Row, stored: Fields) => [
-    ...cellsOf(row, stored, ignoresBlanks),
-    ...(ignoresBlanks ? (row.emptyCells?.paths ?? []) : [])
-      .filter((path) => tags.some(({ name }) => name === path.join(".")))
-      .map((path) => ({ path, value: undefined }))
-  ]
   const canAsk = yield* isOffered(yield* Client, ClassifyRows)
-  const classify = canAsk ? askNode : compareWithStored
-  if (!canAsk)
-    yield* note("the nodes run an earlier release, so the file must not be from before a migration")
   const examples = new Map<string, Example>()
-  const marker = markersOf(types).at(-1)
-  let hasMarker = false
   const examine = Effect.fnUntraced(function* (batch: ReadonlyArray<Row>) {
-    hasMarker ||= marker !== undefined && batch.some(({ document }) => marker.name in document)
     const questions = (yield* target.lookUp(batch, { asStored: true })).flatMap(
       ({ current: stored, item: row }) =>
-        stored === undefined ? [] : [{ row, stored, cells: cellsFor(row, stored) }]
+        stored === undefined ? [] : [{ row, stored, cells: cellsFor(row, stored, types, options) }]
     )
-    const forms = yield* classify(target, questions)
-    const hasEdits = forms.some((form) => form?.upgraded !== undefined)
+    if (!canAsk) return yield* refuseUnmarked(target, questions, types)
+    const answers = yield* askNode(target, questions)
+    const hasEdits = answers.some(({ found }) => found?.upgraded !== undefined)
     const currents = hasEdits ? yield* upgradeStored(target, questions) : []
-    for (const [at, form] of forms.entries()) {
-      if (form === null) continue
+    for (const [at, { found, regenerated }] of answers.entries()) {
       const { row, stored } = questions[at]!
-      const { converted, upgraded, ...flags } = form
+      if (regenerated.length > 0 && !assumeCurrent) yield* refuse(row, regenerates(regenerated))
+      if (found === undefined) continue
+      const { converted, upgraded, ...flags } = found
       const kind = JSON.stringify([flags, upgraded === undefined])
-      if (!examples.has(kind)) examples.set(kind, { ...form, line: row.line })
-      if (form.form === "current" || (form.form === "unknown" && !form.isOutdated)) continue
+      if (!examples.has(kind)) examples.set(kind, { ...found, line: row.line })
+      if (found.form === "current" || assumeCurrent) continue
       const cells = upgraded ? differences(currents[at]!, upgraded) : []
       conversions.set(stored._id, { converted, cells })
     }
   })
-  yield* Stream.runForEach(Patching.inBatches(Progress.ofItems(rows, "comparing")), examine)
-  yield* decide({ examples: [...examples.values()], hasMarker, marker }, conversions.size)
+  const hasUpgrades = types.earlier.length > 0
+  const doubtful = hasUpgrades ? rows : Stream.filter(rows, mayLackDefault)
+  if (canAsk || (hasUpgrades && !assumeCurrent))
+    yield* Stream.runForEach(Patching.inBatches(Progress.ofItems(doubtful, "comparing")), examine)
+  for (const example of examples.values()) {
+    const issue = (assumeCurrent ? findContradiction : findIssue)(example, [...examples.values()])
+    if (issue !== undefined) yield* refuse(example, issue)
+  }
+  if (conversions.size > 0)
+    yield* note(
+      `reading ${plural(conversions.size, "row")} in an earlier schema, and applying the upgrade; ${ifCurrent}`
+    )
   return toCurrent
 })
 
-interface Findings {
-  readonly examples: ReadonlyArray<Example>
-  /** The tag that marks a row as current, and whether some row has it. */
-  readonly marker: { readonly name: string; readonly value: unknown } | undefined
-  readonly hasMarker: boolean
-}
+/** An empty tag marks an old row, even if blanks are ignored. */
+const cellsFor = (row: Row, stored: Fields, types: StoredTypes, { ignoreBlanks }: Options) => [
+  ...cellsOf(row, stored, ignoreBlanks),
+  ...(ignoreBlanks ? (row.emptyCells?.paths ?? []) : [])
+    .filter((path) => tagsOf(types.current).some(({ name }) => name === path.join(".")))
+    .map((path) => ({ path, value: undefined }))
+]
 
-/** Refuses the file, or says how it is read. */
-const decide = Effect.fnUntraced(function* (findings: Findings, convertedCount: number) {
-  const { examples, marker } = findings
-  const field = marker
-    ? `the field "${marker.name}" with the value ${JSON.stringify(marker.value)}`
-    : "a field that only the current schema has"
-  const ifCurrent = `if the file has current values, add ${field} to its rows`
-  for (const example of examples) {
-    const issue = findIssue(example, findings, ifCurrent)
-    if (issue !== undefined)
-      yield* failCommand(`line ${example.line}: ${issue}\nnothing was written`)
-  }
-  if (convertedCount > 0)
-    yield* note(
-      `reading ${plural(convertedCount, "row")} in an earlier schema, and applying the upgrade; ${ifCurrent}`
-    )
-  const assumed = examples.find(({ form, isOutdated }) => form === "unknown" && !isOutdated)
-  if (assumed !== undefined)
-    yield* note(
-      `an upgrade converts ${namesOf(assumed)}; the import takes the values as current, as in line ${assumed.line}, so they must not come from before the migration`
-    )
-})
+const mayLackDefault = ({ document, emptyCells, nulls }: Row) =>
+  Boolean(emptyCells?.paths.length || nulls?.length) ||
+  leavesOf(document).some((path) => isContainer(valueAt(document, path)))
 
-const namesOf = ({ converted }: RowForm) =>
-  converted.map((path) => `"${path.join(".")}"`).join(", ")
+const isContainer = (value: unknown) => Array.isArray(value) || isObject(value)
+
+const refuse = ({ line }: { readonly line: number }, issue: string) =>
+  failCommand(`line ${line}: ${issue}\nnothing was written`)
+
+const namesOf = (paths: ReadonlyArray<Path>) =>
+  paths.map((path) => `"${path.join(".")}"`).join(", ")
+
+const ifCurrent = "if the file has current values, add --assume-current"
+
+const regenerates = (paths: ReadonlyArray<Path>) =>
+  `the row has no value for ${namesOf(paths.slice(0, 3))}, whose default differs each time, and it may be from before a migration stored one; to generate a new value, add --assume-current; otherwise leave out "${paths[0]![0]}", or edit a new export`
+
+const findContradiction = ({ converted, form }: RowForm) =>
+  form === "earlier"
+    ? `despite --assume-current, the row has an earlier schema, or the stored value of a document that is not migrated; check ${namesOf(converted)}, or run distri migrate first`
+    : undefined
 
 /** The reason to refuse a row, given the other rows of its file. */
-const findIssue = (row: RowForm, { examples, hasMarker }: Findings, ifCurrent: string) => {
-  const { form, isEdited, isOutdated, isWhole, upgraded } = row
+const findIssue = (row: RowForm, others: ReadonlyArray<RowForm>) => {
+  const { converted, form, isEdited, isOutdated, isWhole, upgraded } = row
   if (form === "current") return undefined
-  const hasCurrent = examples.some((each) => each.form === "current")
-  const hasEarlier = examples.some(
-    (each) => each.form === "earlier" || each.form === "likelyEarlier"
-  )
-  const ifEarlier = `leave out ${namesOf(row)}, or edit a new export after distri migrate`
-  const isClear = {
+  const has = (wanted: RowForm["form"]) => others.some((each) => each.form === wanted)
+  const ifEarlier = `leave out ${namesOf(converted)}, or edit a new export after distri migrate`
+  const isEarlier = {
     earlier: true,
-    likelyEarlier: isWhole && !hasCurrent,
+    likelyEarlier: (isWhole || has("earlier")) && !has("current"),
     mixed: false,
-    unknown: isOutdated
-      ? hasEarlier && !hasCurrent
-      : !hasEarlier && !hasMarker && (hasCurrent || !isWhole)
+    unknown: isOutdated && (has("earlier") || has("likelyEarlier")) && !has("current")
   }[form]
-  if (!isClear)
-    return `an upgrade converts ${namesOf(row)}, and the row may be from before or after it; ${ifCurrent}; otherwise ${ifEarlier}`
-  const isEarlier = form !== "unknown" || isOutdated
-  return isEarlier && isEdited && upgraded === undefined
+  if (!isEarlier)
+    return `an upgrade converts ${namesOf(converted)}, and the row may be from before or after it; ${ifCurrent}; otherwise ${ifEarlier}`
+  return isEdited && upgraded === undefined
     ? `the row has an earlier schema, and its upgrade differs from the document, so the import cannot tell what to change; ${ifEarlier}`
     : undefined
 }
@@ -178,24 +181,29 @@ const askNode = Effect.fnUntraced(function* (
     (some) => call(ClassifyRows, { collection, rows: Packed.encode(some) }, { timeout: "1 minute" })
   ).pipe(Effect.catch(({ message }) => failCommand(`the nodes cannot check the rows: ${message}`)))
   return replies.flatMap(
-    (bytes) => (Packed.decode(bytes) as Decoded).value as ReadonlyArray<RowForm | null>
+    (bytes) => (Packed.decode(bytes) as Decoded).value as ReadonlyArray<Classification>
   )
 })
 
-/** Nodes of an earlier release only show which stored values an upgrade changes. */
-const compareWithStored = Effect.fnUntraced(function* (
+/** Nodes of 0.5.0 cannot say what an upgrade converts, so each change that an old row could make is in doubt. */
+const refuseUnmarked = Effect.fnUntraced(function* (
   target: Patching.Target,
-  questions: ReadonlyArray<Question>
+  questions: ReadonlyArray<Question>,
+  types: StoredTypes
 ) {
   const currents = yield* upgradeStored(target, questions)
-  for (const [at, { cells, row, stored }] of questions.entries())
-    for (const { path, value } of cells) {
-      const [before, after] = [valueAt(stored, path), valueAt(currents[at]!, path)]
-      const isConverted = before !== undefined && !equals(before, after)
-      if (isConverted && !equals(value, after))
-        return yield* failCommand(
-          `line ${row.line}: "${path.join(".")}" may have a value from before an upgrade, which nodes of an earlier release cannot tell; upgrade one node, or edit a new export after distri migrate\nnothing was written`
-        )
-    }
-  return [] as Array<RowForm | null>
+  const markers = markersOf(types)
+  for (const [at, { cells, row }] of questions.entries()) {
+    if (markers.some(({ name, value }) => row.document[name] === value)) continue
+    const doubtful = cells.find(
+      ({ path, value }) =>
+        !equals(value, valueAt(currents[at]!, path)) &&
+        (value === undefined || typeAt(types.earlier, path[0]!).length > 0)
+    )
+    if (doubtful !== undefined)
+      yield* refuse(
+        row,
+        `${namesOf([doubtful.path])} may have a value from before an upgrade, which nodes of an earlier release cannot tell; ${ifCurrent}; otherwise upgrade one node`
+      )
+  }
 })

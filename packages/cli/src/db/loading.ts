@@ -47,7 +47,7 @@ export interface Clash {
   readonly subject: string
 }
 
-type How = Pick<Load, "onConflict" | "origin" | "resets">
+type How = Pick<Load, "earlier" | "onConflict" | "origin" | "resets">
 type Documents = Client["Service"]["documents"]
 
 /** Fails at the first document that `db` would refuse. `documents` is the target for loading the inputs in their order. */

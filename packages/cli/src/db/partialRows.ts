@@ -14,27 +14,37 @@ import * as EarlierRows from "./earlierRows.ts"
 import { leavesOf, type Path, startsWith, toUpdate, valueAt } from "./fieldChanges.ts"
 import * as Patching from "./patching.ts"
 import type { Row } from "./schema/conform.ts"
+import { isRequired, namesOf, tagsOf } from "./schema/fields.ts"
+import { requireSameUpgrades } from "./schema/records.ts"
 
 type Records = Stream.Stream<Row, UserError>
 
 export const prepareUpdate = Effect.fnUntraced(function* (
   target: Patching.Target,
   records: Records,
-  types: StoredTypes | undefined,
-  ignoresBlanks: boolean
+  options: EarlierRows.Options
 ) {
   const { collection } = target
-  const toCurrent = yield* EarlierRows.survey(target, records, types, ignoresBlanks)
+  const { assumeCurrent, ignoreBlanks: ignoresBlanks, types } = options
+  const isChecked = target.checked.has(collection)
+  if (isChecked && types) yield* requireSameUpgrades(collection, types)
+  const toCurrent = yield* EarlierRows.survey(target, records, options)
   const cellsFor = (row: Row, current: Fields) =>
     toCurrent(row, cellsOf(row, current, ignoresBlanks))
-  const isChecked = target.checked.has(collection)
   const changesOf = (row: Row, current: Fields) =>
     merge(current, cellsFor(row, current), { type: types?.current ?? [], isChecked })
   const prepared = yield* Patching.prepare(target, {
     items: records,
     resets: true,
+    earlier: types?.earlier,
     toEdit: (row, current) => {
-      if (current === undefined) return { _tag: "AddDocument", collection, document: row.document }
+      if (current === undefined) {
+        const document =
+          assumeCurrent && isChecked && types ? asCurrent(row.document, types) : row.document
+        return typeof document === "string"
+          ? document
+          : { _tag: "AddDocument", collection, document }
+      }
       const changes = changesOf(row, current)
       if (typeof changes === "string") return changes
       return changes.length === 0 ? undefined : toUpdate(collection, current._id, changes)
@@ -55,6 +65,15 @@ export const prepareUpdate = Effect.fnUntraced(function* (
     yield* note(`empty values clear or reset ${cleared}; --ignore-blanks keeps the stored values`)
   return prepared
 })
+
+/** A node upgrades a new document that matches only an earlier schema. A string is the reason to refuse it. */
+const asCurrent = (given: Fields, { current, earlier }: StoredTypes) => {
+  if (earlier.length === 0) return given
+  const tags = tagsOf(current).map(({ name, value }) => [name, value])
+  const document: Fields = { ...Object.fromEntries(tags), ...given }
+  const missing = namesOf(current).find((name) => isRequired(current, name) && !(name in document))
+  return missing === undefined ? document : `the new document lacks "${missing}"`
+}
 
 /** Prints each new document, and the changes of the others. Returns the counts that the import would have. */
 export const preview = Effect.fnUntraced(function* ({

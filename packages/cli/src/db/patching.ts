@@ -6,6 +6,7 @@
  */
 import { Client } from "@distri/core"
 import type { Edit } from "@distri/core/cloud/EditServices"
+import type { StoredType } from "@distri/core/unstable/cloud/StoredTypes"
 import { batchMax } from "@distri/store/command/Limits"
 import type { Document } from "@distri/store/value/Value"
 import { groupBy } from "effect/Array"
@@ -50,12 +51,14 @@ export interface Input<A> {
   readonly danglingAdvice?: string
   /** Whether a removed field that is required gets its constructor default. */
   readonly resets?: boolean
+  /** The upgrades that the edits rely on. */
+  readonly earlier?: StoredType | undefined
 }
 
 /** Fails at the first write that `db` would refuse. Of the `edits`, `unchanged` would have no effect. */
 export const prepare = Effect.fnUntraced(function* <A extends Loading.Item>(
   { checked, collection, lookUp }: Target,
-  { danglingAdvice = "", items, resets = false, toEdit }: Input<A>
+  { danglingAdvice = "", earlier, items, resets = false, toEdit }: Input<A>
 ) {
   const editsOf = (batch: ReadonlyArray<A>) =>
     Effect.flatMap(lookUp(batch), (pairs) => {
@@ -71,7 +74,12 @@ export const prepare = Effect.fnUntraced(function* <A extends Loading.Item>(
   const edits = inBatches(items).pipe(Stream.mapEffect(editsOf), Stream.flattenIterable)
   const inputs = [{ name: collection, items: edits, danglingAdvice }]
   // The result mixes two states, so even a restore needs the checks of an import, such as for the last owner (AC45).
-  const how = { origin: "import", onConflict: "replace", resets } as const
+  const how = {
+    origin: "import",
+    onConflict: "replace",
+    resets,
+    ...(earlier && { earlier })
+  } as const
   const { clashes, documents, unchanged } = yield* Loading.prepare(checked, inputs, how)
   const ordered = yield* holdersFirst(collection, items, clashes)
 

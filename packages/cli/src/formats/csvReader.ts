@@ -123,11 +123,13 @@ export const fromCsv = Effect.fnUntraced(function* (
     yield* note(
       `${isSecondHeader(firstRepeat) ? "skipping" : "importing"} rows that equal the header, as in line ${firstRepeat.line}`
     )
+  const dottedColumns = columns.map(({ path }) => path).filter(({ length }) => length > 1)
   return table.rows.pipe(
     Stream.filter((row) => !isSecondHeader(row)),
     Stream.mapArrayEffect((batch) =>
       Effect.forEach(batch, (row) => toDocument(cellsOf(row), row.line, columns, isExport))
-    )
+    ),
+    Stream.map((record): LocatedDocument => ({ ...record, dottedColumns }))
   )
 })
 

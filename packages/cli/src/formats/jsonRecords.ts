@@ -19,6 +19,8 @@ export interface LocatedDocument {
   readonly numberAsText?: string | undefined
   /** The field that `--id` has copied to `_id`. */
   readonly idField?: string
+  /** The columns of a CSV file that name a field inside another. */
+  readonly dottedColumns?: ReadonlyArray<ReadonlyArray<string>>
   /** The columns of a CSV row that have given no field, and whether its file has the column `_id`. */
   readonly emptyCells?: {
     readonly paths: ReadonlyArray<ReadonlyArray<string>>

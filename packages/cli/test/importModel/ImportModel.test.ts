@@ -38,8 +38,8 @@ it.each(seeds)(
 const check = (seed: number) =>
   Effect.gen(function* () {
     const release = releases[seed % releases.length]!
-    const random = new Random(seed, "import")
-    const rounds = Array.makeBy(roundsPerSeed, () => generate(random, release))
+    const [random, flags] = [new Random(seed, "import"), new Random(seed, "flags")]
+    const rounds = Array.makeBy(roundsPerSeed, () => generate(random, flags, release))
     const issues = yield* Effect.provideContext(
       Effect.flatMap(start(release), (node) => Effect.forEach(rounds, (it) => play(node, it))),
       yield* platform
@@ -59,8 +59,6 @@ const start = Effect.fnUntraced(function* (release: Release) {
   const context = yield* Layer.build(Layer.provide(layer, Logger.layer([])))
   const { documents } = Context.get(context, Database)
   yield* Effect.ignore(documents.execute({ _tag: "CreateCollection", collection }))
-  // By then, the node reports that it is ready, which `migrate` needs.
-  yield* Effect.sleep("2 seconds")
   return {
     collection,
     folder: yield* newFolder,
@@ -92,7 +90,11 @@ const play = Effect.fnUntraced(function* (
   writeFileSync(file, text)
 
   const before = yield* node.all
-  const flags = `--on-conflict ${round.mode}${round.ignoresBlanks ? " --ignore-blanks" : ""}`
+  const flags = [
+    `--on-conflict ${round.mode}`,
+    ...(round.ignoresBlanks ? ["--ignore-blanks"] : []),
+    ...(round.assumesCurrent ? ["--assume-current"] : [])
+  ].join(" ")
   const { ok, stderr } = yield* command(`db import ${collection} ${file} ${flags}`)
   const issue = judge(release, round, { after: yield* node.all, before, ok, stderr })
   const { edits, migration } = round
@@ -119,12 +121,9 @@ const judge = (
     return duty === "accept" ? "a valid import is refused" : undefined
   }
   if (duty === "refuse") return "an invalid import is accepted"
-  const isExcused = duty === "warn" && stderr.includes("takes the values as current")
   for (const expected of expectedOf(release, round)) {
     const actual = read(release, after.find(({ _id }) => _id === expected._id) ?? {})
     for (const name of Object.keys({ ...expected, ...actual })) {
-      const isEdited = round.edits.some(({ id, path }) => id === expected._id && path === name)
-      if (isExcused && isEdited && release.converted.includes(name)) continue
       if (!isDeepStrictEqual(actual[name], expected[name]))
         return `${name} of ${expected._id} is ${toLine(actual[name])} instead of ${toLine(expected[name])}`
     }

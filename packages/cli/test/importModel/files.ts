@@ -5,13 +5,18 @@ import { type Round, withValue } from "./scenario.ts"
 const toJson = (value: unknown) =>
   JSON.stringify(value instanceof Date ? { $date: value.toISOString() } : value)
 
-const editJson = (text: string, { edits, format }: Round) => {
+const editJson = (text: string, { edits, format, keepsTag }: Round) => {
   const rows: Array<Doc> = JSON.parse(format === "json" ? text : `[${text.trim().split("\n")}]`)
-  const edited = rows.map((row) =>
-    edits
-      .filter(({ id }) => id === row._id)
-      .reduce((it, { path, value }) => withValue(it, path, JSON.parse(toJson(value ?? null))), row)
-  )
+  const edited = rows
+    .map((row) => (keepsTag ? row : withValue(row, "version", undefined)))
+    .map((row) =>
+      edits
+        .filter(({ id }) => id === row._id)
+        .reduce(
+          (it, { path, value }) => withValue(it, path, JSON.parse(toJson(value ?? null))),
+          row
+        )
+    )
   return format === "json" ? `[${edited.map(toJson).join(",\n")}]` : edited.map(toJson).join("\n")
 }
 
@@ -29,9 +34,11 @@ const toCell = (value: unknown, heading: string) => {
   return typeof value === "string" ? value : toJson(value)
 }
 
-const editCsv = (text: string, { edits, indexedCell }: Round) => {
+const editCsv = (text: string, { edits, indexedCell, keepsTag }: Round) => {
   const table = text.trim().split(/\r?\n/).map(parseLine)
   const [header] = table as [Array<string>]
+  const tag = header.indexOf("version")
+  if (!keepsTag && tag >= 0) for (const row of table) row.splice(tag, 1)
   const addColumn = (heading: string) => {
     for (const row of table) row.push(row === header ? heading : "")
     return header.length - 1

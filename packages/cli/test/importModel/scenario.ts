@@ -15,6 +15,10 @@ export interface Round {
   readonly format: "csv" | "json" | "jsonl"
   /** The top-level fields of the export. Undefined for all. */
   readonly fields: ReadonlyArray<string> | undefined
+  /** Whether the file keeps the tag that a partial export adds. A sheet that is made by hand has none. */
+  readonly keepsTag: boolean
+  /** Whether the import gets `--assume-current`, which only a file without old rows may get. */
+  readonly assumesCurrent: boolean
   readonly edits: ReadonlyArray<Edit>
   /** The column `lines.0.note` of a CSV file, with this text in its first row. */
   readonly indexedCell: string | undefined
@@ -67,7 +71,8 @@ const exportedOf = (release: Release, { migration, stored }: Pick<Round, "migrat
 /** SQL and pandas write null for a missing value. */
 const withNullNotes = (lines: ReadonlyArray<Doc>) => lines.map((line) => ({ note: null, ...line }))
 
-export const generate = (random: Random, release: Release): Round => {
+/** `flags` is a stream of its own, so that a pinned seed keeps its documents and edits. */
+export const generate = (random: Random, flags: Random, release: Release): Round => {
   const earlierShare = random.pick([1, 1, 0.5, 0])
   const stored = Array.from({ length: random.integer(1, 5) }, (_, at) => {
     const earlier = fill(random, { ...common, ...release.earlier }, { _id: `d${at}` })
@@ -113,7 +118,9 @@ export const generate = (random: Random, release: Release): Round => {
     indexedCell: hasIndexedColumn ? random.pick(["", "", "", "fragile"]) : undefined,
     deleted: stored.filter(() => random.chance(deletedShare)).map(({ _id }) => _id),
     mode,
-    ignoresBlanks: mode === "update" && random.chance(0.4)
+    ignoresBlanks: mode === "update" && random.chance(0.4),
+    keepsTag: fields === undefined || fields.includes("version") || flags.chance(0.4),
+    assumesCurrent: mode === "update" && !exported.some(release.isEarlier) && flags.chance(0.4)
   }
 }
 
@@ -144,11 +151,8 @@ export const expectedOf = (release: Release, round: Round): ReadonlyArray<Doc> =
   })
 }
 
-/**
- * - `either`: the file may be of two schemas, or the import may be unable to convert it.
- * - `warn`: an old file equals one that somebody could have written for the current schema. It may be read as that.
- */
-export type Duty = "accept" | "refuse" | "either" | "warn"
+/** `either`: the file may be of two schemas, or the import may be unable to convert it. */
+export type Duty = "accept" | "refuse" | "either"
 
 export const dutyOf = (release: Release, round: Round): Duty => {
   const { deleted, edits, fields, indexedCell, migration, mode, stored } = round
@@ -165,9 +169,7 @@ export const dutyOf = (release: Release, round: Round): Duty => {
   // An empty list is the same in both schemas.
   const isSign = (row: Doc) =>
     release.converted.some((name) => has(name) && !isEdited(row, [name]) && row[name].length !== 0)
-  const isUnmarked = !has("version") && !own.some(has) && changing.length > 0
-  if (mode === "update" && isUnmarked && migration === "after the export")
-    if (earlier.length > 0 && !earlier.some(isSign)) return "warn"
+  const isUnmarked = !round.keepsTag && !own.some(has) && changing.length > 0
   // Without its plan, a row is what the earlier release would have exported.
   const lacksPlan = edits.some(({ path, value }) => path === "plan" && value === undefined)
   // Without the schema of its upgrade, the import cannot know what null means, or the type of a column of nulls.
@@ -178,7 +180,10 @@ export const dutyOf = (release: Release, round: Round): Duty => {
   const isAdded = mode !== "update" || deleted.length > 0
   if (isAdded && earlier.length > 0 && release.isAmbiguous) return "either"
   if (mode !== "update" || changing.length === 0) return "accept"
-  if (earlier.length === 0) return !isUnmarked || rows.some(isSign) ? "accept" : "either"
+  if (earlier.length === 0)
+    return isUnmarked && !round.assumesCurrent && rows.some((row) => isEdited(row))
+      ? "either"
+      : "accept"
   const isConvertible =
     migration === "never" || (!rows.some((row) => isEdited(row)) && !own.includes("plan"))
   const hasSign = rows.length > earlier.length || own.length > 0 || earlier.some(isSign)

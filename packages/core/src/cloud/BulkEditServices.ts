@@ -9,6 +9,7 @@ import { WriteError } from "../database/protocol/DatabaseError.ts"
 import * as Service from "../rpc/Service.ts"
 import { requireCloudKey } from "./AccessServices.ts"
 import { DocumentMisfit, Edit } from "./EditServices.ts"
+import { StoredTypes } from "./StoredTypes.ts"
 
 /** The batch has changed nothing. `position` is that of an operation of a load, and `id` that of a match. */
 export class EditRefused extends Schema.TaggedError<EditRefused>()("EditRefused", {
@@ -44,6 +45,8 @@ export const Load = Schema.TaggedStruct("Load", {
   onConflict: Schema.Literals(["fail", "keep", "replace"]),
   /** Whether `unset` gives a required field its constructor default. */
   resets: Schema.optionalKey(Schema.Boolean),
+  /** What `DescribeDocuments` returned as `earlier` when the operations were made. A node with other upgrades refuses. */
+  earlier: Schema.optionalKey(StoredTypes.fields.earlier),
   /** The collections that are still being loaded. A reference to them may come before its target. */
   awaited: Schema.Array(Schema.String)
 })
@@ -121,7 +124,15 @@ export const RowForm = Schema.Struct({
 })
 export type RowForm = typeof RowForm.Type
 
-/** Takes a list of `Row`. Returns a `RowForm` for each, or null if the row means the same in every schema. */
+export const Classification = Schema.Struct({
+  /** Absent if the row means the same in every schema. */
+  found: Schema.optionalKey(RowForm),
+  /** The stored values that the row would replace with a default that is random or reads the clock. */
+  regenerated: Paths
+})
+export type Classification = typeof Classification.Type
+
+/** Takes a list of `Row`. Returns a `Classification` for each. */
 export class ClassifyRows extends Service.make("distri/ClassifyRows", {
   callers: requireCloudKey,
   repeat: "read",

@@ -40,8 +40,13 @@ const Form: Schema.Codec<Form> = Schema.Struct({
   rest: Schema.optionalKey(StoredType)
 })
 
-/** `earlier` is what the collection's upgrades take. */
-export const StoredTypes = Schema.Struct({ current: StoredType, earlier: StoredType })
+export const StoredTypes = Schema.Struct({
+  current: StoredType,
+  /** What the collection's upgrades take. */
+  earlier: StoredType,
+  /** The top-level fields of `current` whose values an upgrade may change. Nodes of 0.5.0 omit it. */
+  converted: Schema.optionalKey(Schema.Array(Schema.String))
+})
 export type StoredTypes = typeof StoredTypes.Type
 
 /** Returns null if the node has no schema of the collection. */

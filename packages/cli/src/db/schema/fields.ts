@@ -37,6 +37,12 @@ export const markersOf = ({ current, earlier }: StoredTypes) =>
     typeAt(objectsOf(earlier), name).every(({ literal }) => (literal ?? value) !== value)
   )
 
+/** The names of the tags that some earlier schema lacks, or has with another value. */
+export const versionTagsOf = ({ current, earlier }: StoredTypes) =>
+  tagsOf(current)
+    .filter(({ name, value }) => earlier.some((it) => only(typeAt([it], name))?.literal !== value))
+    .map(({ name }) => name)
+
 /** A condition on a list also applies to its items. */
 export const withItems = (type: StoredType): StoredType =>
   type.flatMap((form) => {

@@ -1,5 +1,5 @@
 /** Fetches the schema for an import, applies it to the file's records, and reports what does not match it. */
-import { Client } from "@distri/core"
+import { Address, Client } from "@distri/core"
 import { ifAvailable } from "@distri/core/client/editing"
 import { similarName } from "@distri/core/similarName"
 import {
@@ -8,8 +8,9 @@ import {
   type StoredTypes
 } from "@distri/core/unstable/cloud/StoredTypes"
 import * as Effect from "effect/Effect"
+import * as Equal from "effect/Equal"
 import * as Stream from "effect/Stream"
-import { AddressFlag, clientLayer, discover } from "../../Connection.ts"
+import { AddressFlag, clientLayer, discover, discoverViews } from "../../Connection.ts"
 import type { LocatedDocument } from "../../formats/jsonRecords.ts"
 import { note, plural } from "../../Output.ts"
 import { failCommand, type UserError } from "../../Program.ts"
@@ -42,6 +43,32 @@ export const describeDocuments = Effect.fnUntraced(function* (collection: string
 /** Opens its own connection. */
 export const fetchTypes = (collection: string) =>
   Effect.provide(describeDocuments(collection), clientLayer)
+
+/** During a deploy, the node that writes a value might take it for another unit than the node that has checked it. */
+export const requireSameUpgrades = Effect.fnUntraced(function* (
+  collection: string,
+  { earlier }: StoredTypes
+) {
+  const { call } = yield* Client
+  const nodes = (yield* discoverViews).filter(
+    ({ info, status }) =>
+      status === "up" && info.services.some(({ name }) => name === DescribeDocuments._tag)
+  )
+  const describeAt = ({ info }: (typeof nodes)[number]) =>
+    Effect.orElseSucceed(
+      call(
+        DescribeDocuments,
+        { collection },
+        { node: Address.Address.make(info.address), timeout: "2 seconds" }
+      ),
+      () => null
+    )
+  const all = yield* Effect.forEach(nodes, describeAt, { concurrency: "unbounded" })
+  if (all.some((types) => types !== null && !Equal.equals(types.earlier, earlier)))
+    yield* failCommand(
+      `the nodes have different upgrades of "${collection}", so the file has no single meaning; finish the deploy first\nnothing was written`
+    )
+})
 
 const notesMax = 10
 

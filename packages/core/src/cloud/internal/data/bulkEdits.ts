@@ -1,5 +1,6 @@
 /** Serves `bulkEditServices`. A batch commits under the key of its request, so any node may get its retry. */
 import * as Effect from "effect/Effect"
+import * as Equal from "effect/Equal"
 import * as Layer from "effect/Layer"
 import * as Schema from "effect/Schema"
 import * as Struct from "effect/Struct"
@@ -28,6 +29,7 @@ import {
 } from "../../BulkEditServices.ts"
 import { addTogether, type Trace, writeEach } from "./loads.ts"
 import { editMatches } from "./operatorWrites.ts"
+import { describe } from "./storedTypes.ts"
 import { unpackAs } from "./unpack.ts"
 import { upgraded } from "./wholeDocuments.ts"
 
@@ -117,6 +119,11 @@ const run = Effect.fnUntraced(function* (
 ) {
   const isDryRun = mode !== "real"
   const definition = yield* definitionOf(node, edit.collection)
+  const earlier = edit._tag === "Load" ? edit.earlier : undefined
+  if (earlier && !Equal.equals(earlier, describe(definition).earlier))
+    return yield* invalid(
+      `a node has other upgrades of "${edit.collection}" than when the command began; finish the deploy`
+    )
   const trace: Trace = { place: {}, absent: [], clashes: [] }
   let runs = 0
   const writing = Effect.gen(function* () {

@@ -7,7 +7,7 @@
 import * as Effect from "effect/Effect"
 import { memoize } from "effect/Function"
 import * as SchemaAST from "effect/SchemaAST"
-import { isObject } from "@distri/store/value/Compare"
+import { equals, isObject } from "@distri/store/value/Compare"
 import type { Fields, Value } from "@distri/store/value/Value"
 import type * as Collection from "../../../database/collection/Collection.ts"
 import {
@@ -15,14 +15,17 @@ import {
   valueAt
 } from "../../../database/collection/internal/defaults/schemaDefaults.ts"
 import { declaredFieldsOf, schemaAt } from "../../../database/collection/internal/schemaFields.ts"
-import { see, without } from "../../../database/collection/internal/upgrades/conversion.ts"
+import { convert, see, without } from "../../../database/collection/internal/upgrades/conversion.ts"
 import { trialsOf } from "../../../database/collection/internal/upgrades/fields.ts"
+import { attempt } from "../../../database/collection/internal/upgrades/samples.ts"
 import { type Step, stepOf } from "../../../database/collection/internal/upgrades/Step.ts"
 
 type DocumentSchema = Collection.DocumentSchema
 
 export interface Version {
   /** Undefined if the upgrade is a plain function. */
+  readonly step: Step | undefined
+  /** The schema that `step` takes. */
   readonly schema: DocumentSchema | undefined
   readonly document: Fields
   /** Whether `document` is the stored document, rather than a mock. */
@@ -78,10 +81,21 @@ export const versionsOf = Effect.fnUntraced(function* (
       isOutdated &&
       added.every((path) => valueAt(stored, path) === undefined) &&
       (schema === undefined || (yield* see(schema, stored)) !== undefined)
-    versions.unshift({ schema, document: isStored ? stored : mock, isStored, added })
+    versions.unshift({ step, schema, document: isStored ? stored : mock, isStored, added })
   }
   return versions
 })
+
+/** Whether the upgrade of `version` changes the value at `path` in some generated document, after its `edit`. */
+export const mayConvert = ({ step }: Version, edit: (sample: Fields) => Fields, path: Path) => {
+  const differs = (before: Fields, after: Fields | undefined) =>
+    after !== undefined && !equals(valueAt(before, path), valueAt(after, path))
+  return (step ? trialsOf(step) : []).some(({ document, sample }) => {
+    if (!differs(sample, document)) return false
+    const edited = edit(sample)
+    return differs(edited, attempt(() => convert(step!, edited))?.document)
+  })
+}
 
 /** Makes `document` match the schema of the upgrade. */
 const adapt = Effect.fnUntraced(function* (document: Fields, step: Step) {

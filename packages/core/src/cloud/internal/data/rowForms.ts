@@ -7,6 +7,7 @@
 import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
+import type { AST } from "effect/SchemaAST"
 import * as Struct from "effect/Struct"
 import { InvalidCommand } from "@distri/store/command/Refusal"
 import { equals, isObject } from "@distri/store/value/Compare"
@@ -15,17 +16,33 @@ import type { Fields, Value } from "@distri/store/value/Value"
 import type * as Collection from "../../../database/collection/Collection.ts"
 import {
   complete,
+  gapsOf,
   type Path,
   schemasAt,
-  valueAt
+  valueAt,
+  withValueAt
 } from "../../../database/collection/internal/defaults/schemaDefaults.ts"
 import { schemaAt } from "../../../database/collection/internal/schemaFields.ts"
 import { see, without } from "../../../database/collection/internal/upgrades/conversion.ts"
 import { withDefaults } from "../../../database/collection/internal/upgrades/currentForm.ts"
+import { hasUnstableDefault } from "../../../database/collection/internal/upgrades/determinism.ts"
 import { chainOf } from "../../../database/collection/internal/upgrades/Step.ts"
 import { redirect } from "../../../rpc/RequestContext.ts"
-import { ClassifyRows, EditRefused, Row, type RowForm } from "../../BulkEditServices.ts"
-import { declares, isTag, leavesOf, type Version, versionsOf } from "./earlierVersions.ts"
+import {
+  type Classification,
+  ClassifyRows,
+  EditRefused,
+  Row,
+  type RowForm
+} from "../../BulkEditServices.ts"
+import {
+  declares,
+  isTag,
+  leavesOf,
+  mayConvert,
+  type Version,
+  versionsOf
+} from "./earlierVersions.ts"
 import { resetValueOf } from "./loads.ts"
 import { unpackAs } from "./unpack.ts"
 import { upgraded } from "./wholeDocuments.ts"
@@ -34,21 +51,39 @@ export const layer = (changing: ReadonlyArray<Collection.Any>) =>
   ClassifyRows.toLayer(
     Effect.fnUntraced(function* ({ collection, rows }) {
       const definition = changing.find((each) => each.collection === collection)
-      if (!definition?.upgrades?.length)
-        return yield* redirect(`it has no upgrade of "${collection}"`)
+      if (definition === undefined)
+        return yield* redirect(`it has no upgrade or default of "${collection}"`)
       const decoded = yield* Effect.mapError(
         unpackAs(Rows, rows),
         (issue) => new EditRefused({ reason: new InvalidCommand({ path: "rows", issue }) })
       )
       const mayChange = chainOf(definition).mayChange(definition)
-      const forms = yield* Effect.forEach(decoded, (row) =>
-        row.paths.some(([name]) => mayChange(name!)) ? classify(definition, row) : Effect.undefined
-      )
-      return Packed.encode(forms.map((form) => form ?? null) as Value)
+      const examineRow = Effect.fnUntraced(function* (row: Row): Effect.fn.Return<Classification> {
+        const isAffected = row.paths.some(([name]) => mayChange(name!))
+        const found = isAffected ? yield* classify(definition, row) : undefined
+        return { ...(found && { found }), regenerated: findRegenerated(definition, row) }
+      })
+      return Packed.encode((yield* Effect.forEach(decoded, examineRow)) as Value)
     })
   )
 
 const Rows = Schema.Array(Row)
+
+/** Where `value` leaves its field, or a part of it, to a default that differs each time. */
+const unstableGapsOf = (field: AST | undefined, value: Value | undefined): ReadonlyArray<Path> => {
+  if (field === undefined) return []
+  const gaps = value === undefined ? [[[], field] as const] : gapsOf(field, value, false)
+  return gaps.flatMap(([path, each]) => (hasUnstableDefault(each) ? [path] : []))
+}
+
+/** A migration stores such a default, so an earlier export has a gap where the document now has a value. */
+const findRegenerated = ({ document }: Collection.Any, { paths, stored, values }: Row) =>
+  paths
+    .flatMap((path) => {
+      const [field] = schemasAt(document.ast, path, stored)
+      return unstableGapsOf(field, valueAt(values, path)).map((gap) => [...path, ...gap])
+    })
+    .filter((path) => valueAt(stored, path) !== undefined)
 
 /** Takes the oldest version that nothing in the row contradicts. */
 const classify = Effect.fnUntraced(function* (definition: Collection.Any, row: Row) {
@@ -124,7 +159,11 @@ const tryRow = Effect.fnUntraced(function* (
   }
   const result = yield* upgrade(definition, edited)
   const changed = leavesOf(document).filter((leaf) => !agreeAt(document, control, leaf))
-  return { changed, control, current, definition, isAdded, rejected, result, row, version }
+  const onto = (sample: Fields) =>
+    earlierPaths
+      .filter((path) => !rejected.has(path))
+      .reduce((it, path) => withField(it, path, valueAt(values, path)), sample)
+  return { changed, control, current, definition, isAdded, onto, rejected, result, row, version }
 })
 
 /** What one field of a row shows. */
@@ -196,12 +235,19 @@ const examine = Effect.fnUntraced(function* (
     })
     return { path, signs, isEdited }
   }
+  // The upgrade may depend on another field, whose earlier value the mock does not have.
+  if (!isStored && isEdited && value !== undefined && mayConvert(version, trial.onto, path))
+    return { path, signs: ["unknown"], isEdited }
   // The cell is empty, or has a list to whose items the upgrade adds a field.
   if (equals(value, converted) && !isAdded(path)) return undefined
   const [field] = schemasAt(definition.document.ast, path, current)
   const asCurrent =
     field && (yield* value === undefined ? resetValueOf(field) : complete(field, value, false))
-  if (equals(asCurrent, converted) && !isAdded(path)) return undefined
+  const withSameDefaults = unstableGapsOf(field, value).reduce(
+    (it, gap) => withValueAt(it, gap, valueAt(converted, gap) ?? null),
+    asCurrent ?? null
+  )
+  if (equals(withSameDefaults, converted) && !isAdded(path)) return undefined
   if (value === undefined && isAdded(path) && isTag(definition.document, path))
     return { path, signs: ["earlier"], isEdited: false }
   // It may be from before a backfill, or may ask to undo the backfill.

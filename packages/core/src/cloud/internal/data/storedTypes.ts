@@ -1,9 +1,10 @@
 /** Reduces the schemas of a collection to what an import needs: the names and stored types of its fields. */
 import * as Effect from "effect/Effect"
+import { memoize } from "effect/Function"
 import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
 import type * as Collection from "../../../database/collection/Collection.ts"
-import { stepOf } from "../../../database/collection/internal/upgrades/Step.ts"
+import { chainOf, stepOf } from "../../../database/collection/internal/upgrades/Step.ts"
 import { dimensionsIn } from "../../../database/collection/internal/vectorFields.ts"
 import { declarationName } from "../../../rpc/codec/Shape.ts"
 import { DescribeDocuments, type StoredType, type StoredTypes } from "../../StoredTypes.ts"
@@ -16,9 +17,13 @@ export const layer = (collections: ReadonlyArray<Collection.Any>) =>
     })
   )
 
-const describe = ({ document, upgrades = [] }: Collection.Any): StoredTypes => ({
-  current: storedTypeOf(document),
-  earlier: upgrades.flatMap((upgrade) => storedTypeOf(stepOf(upgrade)?.from ?? Schema.Unknown))
+export const describe = memoize((definition: Collection.Any): StoredTypes => {
+  const { document, upgrades = [] } = definition
+  const current = storedTypeOf(document)
+  const earlier = upgrades.flatMap((each) => storedTypeOf(stepOf(each)?.from ?? Schema.Unknown))
+  const names = new Set(current.flatMap(({ fields = [] }) => fields.map(({ name }) => name)))
+  const converted = [...names].filter(chainOf(definition).mayChange(definition))
+  return { current, earlier, converted }
 })
 
 /** A recursive schema has no end. Beyond these limits, a value may be anything. */

@@ -7,7 +7,9 @@
  */
 /* oxlint-disable eslint/no-restricted-globals, eslint/no-restricted-properties -- the clock that an upgrade would read */
 import * as Effect from "effect/Effect"
+import { memoize } from "effect/Function"
 import * as Schema from "effect/Schema"
+import type { AST } from "effect/SchemaAST"
 import * as Canonical from "@distri/store/value/Canonical"
 import { equals } from "@distri/store/value/Compare"
 import type { Fields } from "@distri/store/value/Value"
@@ -44,14 +46,18 @@ export const findClockFieldOfSample = (step: Step, sample: Fields): string | und
 
 /** The top-level fields whose default for decoding is random or reads the clock. */
 export const findUnstableDefaults = ({ document }: Any): Array<string> =>
-  fieldsOf(document.ast).flatMap(({ name, type }) => {
-    if (name === "_id" || !hasDefault(type)) return []
-    const alone = Schema.Struct({ [name]: Schema.make<Schema.Codec<unknown>>(type) })
-    const show = () =>
-      Effect.flatMap(decodeCopy(alone, {}), (value) => Schema.encodeUnknownEffect(alone)(value))
-    const [early, late] = [earlyMs, lateMs].map((nowMs) => withDate(nowMs, () => attempt(show)))
-    return differingField(early as Fields, late as Fields) ?? []
-  })
+  fieldsOf(document.ast).flatMap(({ name, type }) =>
+    name !== "_id" && hasUnstableDefault(type) ? String(name) : []
+  )
+
+export const hasUnstableDefault = memoize((field: AST): boolean => {
+  if (!hasDefault(field)) return false
+  const alone = Schema.Struct({ field: Schema.make<Schema.Codec<unknown>>(field) })
+  const show = () =>
+    Effect.flatMap(decodeCopy(alone, {}), (value) => Schema.encodeUnknownEffect(alone)(value))
+  const [early, late] = [earlyMs, lateMs].map((nowMs) => withDate(nowMs, () => attempt(show)))
+  return differingField(early as Fields, late as Fields) !== undefined
+})
 
 const comparePairs = (step: Step, stored: Fields) => {
   for (let pairs = 1; ; pairs += 1) {
