@@ -5,6 +5,7 @@ import * as Layer from "effect/Layer"
 import * as Pool from "effect/Pool"
 import * as Schema from "effect/Schema"
 import * as Scope from "effect/Scope"
+import { execFile } from "node:child_process"
 import { pbkdf2, randomUUID } from "node:crypto"
 import { once } from "node:events"
 import { createServer } from "node:http"
@@ -61,9 +62,27 @@ const serve = (actions: Record<string, Action>) => (payload: string) => {
   )
 }
 
+let onLateError: (() => void) | undefined
+/** Leaves an interval that runs `fail` during the action `awaitLateError`. */
+const failLater = (fail: (error: Error) => unknown) =>
+  Effect.sync(() =>
+    setInterval(() => {
+      if (onLateError === undefined) return
+      setImmediate(onLateError)
+      onLateError = undefined
+      fail(new Error("from an earlier call"))
+    }, 1)
+  )
+
 const common: Record<string, Action> = {
   ...brief,
   nothing: Effect.void,
+  command: leave((done) => execFile("sleep", ["0.1"], done)),
+  throwLater: failLater((error) => {
+    throw error
+  }),
+  rejectLater: failLater((reason) => Promise.reject(reason)),
+  awaitLateError: Effect.callback<void>((resume) => void (onLateError = () => resume(Effect.void))),
   parkedFiber: leaveFiber(Effect.never),
   rejection: Effect.sync(() => void hash().then(() => Promise.reject(new Error("too late")))),
   ownTimeout: Effect.timeoutOption(

@@ -60,6 +60,27 @@ it.live("[TH4] an interrupted call may still get a reply on any connection", () 
   })
 )
 
+it.live("[TH4] the next call waits for a command that a successful call has not awaited", () =>
+  Effect.gen(function* () {
+    const { first, grace, next } = yield* startWith("leaky")
+    grace.isEndless = true
+    assert.deepEqual(yield* next("command"), first)
+  })
+)
+
+it.live("[TH5] an error of an earlier call's interval does not fail the running call", () =>
+  Effect.gen(function* () {
+    const { act, grace, logged } = yield* startWith("leaky")
+    grace.isEndless = true
+    for (const action of ["throwLater", "rejectLater"]) {
+      const before = yield* act(action)
+      assert.deepEqual(yield* act("awaitLateError"), before, action)
+      assert.notEqual((yield* act("nothing")).worker, before.worker)
+      assert.include(yield* logged("an idle thread"), "from an earlier call")
+    }
+  })
+)
+
 it.live("[TH4] [TH5] a late rejection fails neither its own call nor the next", () =>
   Effect.gen(function* () {
     const { act, first, grace, logged } = yield* startWith("leaky")

@@ -15,6 +15,7 @@ import * as os from "node:os"
 import { type MessagePort, workerData } from "node:worker_threads"
 import { CallWork, currentCall, fiberTracking, type Resource, trackWork } from "./callWork.ts"
 import { writeOutputDirectly } from "./directOutput.ts"
+import { deferLateErrors } from "./lateErrors.ts"
 import { awaitLeftovers, onChildrenChanged, probeLoop } from "./leftovers.ts"
 import type { InheritedFlags } from "./pure/Flags.ts"
 import type { Isolation } from "./pure/MemoryBudget.ts"
@@ -125,10 +126,13 @@ const run = (program: Runner.Program, { port, settings, takeResources, unread }:
     })
   }
 
+  const raiseLateError =
+    takeResources && deferLateErrors(() => (call.isOver ? undefined : call.work))
   const endCall = (outcome: Outcome) => {
     call.isOver = true
     if (call.work.isSynchronous) return send(outcome)
     call.held = outcome
+    if (raiseLateError?.()) return
     const ending =
       call.isInterrupted || call.work.hasAbandonedIo ? "interrupted" : endingOf(outcome)
     // A child's own children can outlive it. Only the end of the process group stops them.

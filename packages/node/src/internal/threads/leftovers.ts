@@ -7,7 +7,7 @@
  */
 import { ChildProcess } from "node:child_process"
 import type { MessagePort } from "node:worker_threads"
-import { CallWork, openHandles, type Resource } from "./callWork.ts"
+import { CallWork, currentCall, openHandles, type Resource } from "./callWork.ts"
 import { type Ending, isLongLived } from "./pure/Handles.ts"
 
 export interface Check {
@@ -117,7 +117,19 @@ export const onChildrenChanged = (listener: (pids: ReadonlyArray<number>) => voi
     const { pid } = this
     if (pid === undefined) return result
     listener(Array.from(pids.add(pid)))
+    countIfCommand(this)
     this.once("exit", () => pids.delete(pid) && listener(Array.from(pids)))
     return result
   }
+}
+
+/** A child of `spawn` may be a long-lived server. `exec` and `execFile` wait for the end, with a listener of this name. */
+const countIfCommand = (child: ChildProcess) => {
+  const call = currentCall.getStore()
+  queueMicrotask(() => {
+    if (call === undefined || !child.listeners("close").some(({ name }) => name === "exithandler"))
+      return
+    call.pendingPromises++
+    child.once("close", () => call.pendingPromises--)
+  })
 }
