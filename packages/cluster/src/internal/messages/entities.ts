@@ -2,6 +2,7 @@
  * Records the entities that this node registers, cron jobs among them. From that it knows which
  * stored requests the node can read. It also puts Distri's guards around their handlers.
  */
+import { unshared } from "@distri/core/unstable/rpc/codec/unshared"
 import { Abandon } from "effect/cluster/ClusterSchema"
 import * as Entity from "effect/cluster/Entity"
 import type { Sharding } from "effect/cluster/Sharding"
@@ -69,7 +70,7 @@ interface Registered {
 export type Entities = ReturnType<typeof make>
 
 const decoderOf = memoize((rpc: Rpc.AnyWithProps) =>
-  Schema.decodeUnknownEffect(Schema.toCodecJson(rpc.payloadSchema))
+  Schema.decodeUnknownEffect(unshared(Schema.toCodecJson(rpc.payloadSchema)))
 )
 
 /** Effect adds this message to every entity. */

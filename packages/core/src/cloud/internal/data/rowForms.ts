@@ -14,6 +14,7 @@ import { equals, isObject } from "@distri/store/value/Compare"
 import * as Packed from "@distri/store/value/Packed"
 import type { Fields, Value } from "@distri/store/value/Value"
 import type * as Collection from "../../../database/collection/Collection.ts"
+import { decodeCopy } from "../../../database/collection/internal/decodeCopy.ts"
 import {
   complete,
   gapsOf,
@@ -125,7 +126,7 @@ const withField = (fields: Fields, [name, ...rest]: Path, value: Value | undefin
 
 const accepts = ({ ast }: Collection.DocumentSchema, path: Path, value: Value) => {
   const field = schemaAt(ast, path.join("."))
-  return field ? Effect.isSuccess(Schema.decodeUnknownEffect(field)(value)) : Effect.succeed(true)
+  return field ? Effect.isSuccess(decodeCopy(field, value)) : Effect.succeed(true)
 }
 
 type Trial = NonNullable<Effect.Success<ReturnType<typeof tryRow>>>

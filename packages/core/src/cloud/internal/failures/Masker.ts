@@ -12,6 +12,7 @@ import type { AST } from "effect/SchemaAST"
 import { builtInName } from "../../../effectInternals.ts"
 import { isSecretName } from "../../../functions/mutations/secrecy.ts"
 import { withoutMarks } from "../../../rpc/codec/jsonMarks.ts"
+import { unshared } from "../../../rpc/codec/unshared.ts"
 import { hidden, maskCredentials, secretsIn, valuesIn } from "./mask.ts"
 
 export { secretsIn }
@@ -35,10 +36,10 @@ export class Masker {
     const shown = hide(json, codec ? [codec.ast] : [], false, found)
     this.add(valuesIn(found))
     // A transformation may move a secret to where the schema does not show it.
-    if (codec)
-      this.add(
-        secretsIn(Result.getOrUndefined(Result.try(() => Schema.decodeUnknownSync(codec)(json))))
-      )
+    if (codec) {
+      const decoded = Result.try(() => Schema.decodeUnknownSync(unshared(codec))(json))
+      this.add(secretsIn(Result.getOrUndefined(decoded)))
+    }
     return this.text((JSON.stringify(shown) ?? "null").slice(0, jsonMaxLength))
   }
 
