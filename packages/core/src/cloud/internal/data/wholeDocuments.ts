@@ -54,7 +54,8 @@ export const toStored = Effect.fnUntraced(function* (
   if (issues.length > 0) return oldIssues.length === 0 ? old : yield* refuse(issues)
   const fresh = yield* upgraded(definition, filled)
   if (origin === "operator" || oldIssues.length > 0) return fresh
-  const advice = "complete the document if it is new, and store it unchecked if it is old"
+  const advice =
+    "if the document is new, add the missing fields; if it is old, store it unchecked and run distri migrate"
   if ((yield* findIssues(definition, given, undefined)).length === 0) {
     const expiry = definition.expires?.split(".")
     if (isNew || !expiry || valueAt(old, expiry) || !valueAt(fresh, expiry)) return fresh
