@@ -2,6 +2,7 @@
 import { Backup, Storage } from "@distri/core"
 import * as Ownership from "@distri/core/storage/pure/Ownership"
 import * as StoredBackups from "@distri/core/storage/pure/StoredBackups"
+import { tapChainRecord } from "@distri/core/unstable/database/node/storageRecords"
 import * as Archive from "@distri/core/unstable/storage/Archive"
 import * as LogArchive from "@distri/core/unstable/storage/pure/LogArchive"
 import * as StorageLocation from "@distri/node/StorageLocation"
@@ -12,7 +13,7 @@ import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import { existsSync, statSync } from "node:fs"
 import * as Files from "./Files.ts"
-import { note } from "./Output.ts"
+import { JsonFlag, note } from "./Output.ts"
 import { failCommand, UserError } from "./Program.ts"
 import * as Archived from "./restore/archived.ts"
 
@@ -43,9 +44,11 @@ export const find = Effect.fnUntraced(function* (location: string) {
   const hasLog = !isNamed && archive.chains.length > 0
   if (found.length > 0 && !isNamed) yield* warnIfUnmarked(storage)
   if (found.length > 0) return { archive, found, hasLog, isNamed, storage }
-  return yield* failCommand(
-    `there is no verified backup at ${location}; name a file, or the storage as the nodes have it (DISTRI_STORAGE)`
-  )
+  const cure =
+    archive.backups.length > 0 && !archive.backups.some(({ isVerified }) => isVerified)
+      ? "no backup has its empty file NAME.verified. If this is a copy of the storage, copy the empty files too"
+      : "name a file, or the storage as the nodes have it (DISTRI_STORAGE)"
+  return yield* failCommand(`there is no verified backup at ${location}; ${cure}`)
 })
 
 /** A copy of `backups` alone can be restored, so a missing mark only causes a warning (SO12). */
@@ -97,6 +100,9 @@ export interface Source {
   readonly replayed?: { readonly path: string; readonly pinned: string; readonly isMoving: boolean }
 }
 
+const lacksLog =
+  "the cloud of this backup has used continuous backup, but this storage has nothing in its folder log. Unless that option was turned off, the storage is an incomplete copy that lacks later writes"
+
 /** Says which backup or moment it takes from a storage. The bytes can be read within the scope. */
 export const open = Effect.fnUntraced(
   function* (
@@ -118,7 +124,9 @@ export const open = Effect.fnUntraced(
     if (target === undefined || isNewestBackup) {
       if (!isNamed) yield* Effect.forEach(explain(found, archive.ownership), note)
       yield* Effect.forEach(Archived.historiesBeside(opened, found[0]!.name), note)
-      return found[0]!
+      if (isNamed || hasLog) return found[0]!
+      const warn = Effect.provideService(note(lacksLog), JsonFlag, yield* JsonFlag)
+      return { ...found[0]!, bytes: tapChainRecord(found[0]!.bytes, warn) }
     }
     const { path, pinned } = yield* Archived.toFile(opened, target)
     const isMoving = moment === undefined || "isRelative" in moment

@@ -62,6 +62,12 @@ const make = (disk: Disk["Service"], root: string): Storage["Service"] => {
       Stream.unwrap(Effect.as(checkKey(folder), filesIn(root, folder))).pipe(
         Stream.filter(({ key }) => isKey(key))
       ),
+    listFolders: (folder) =>
+      Stream.unwrap(Effect.as(checkKey(folder), entriesIn(root, folder))).pipe(
+        Stream.filter(({ key, stats }) => stats.isDirectory() && isKey(key)),
+        Stream.map(({ key }) => key)
+      ),
+    canBeUnmounted: true,
     removeAbandoned: (beforeMs) =>
       Stream.runForEach(filesIn(root, partial), ({ key, modifiedMs }) =>
         modifiedMs < beforeMs ? remove(`${root}/${key}`) : Effect.void
@@ -92,16 +98,21 @@ const removeEmptyFolders = Effect.fnUntraced(function* (
 })
 
 /** The folder may be missing, and a file may go while it is read. */
-const filesIn = (root: string, folder: string) =>
+const entriesIn = (root: string, folder: string) =>
   Stream.fromEffect(attempt(() => fs.opendir(`${root}/${folder}`))).pipe(
     orNothing,
     Stream.flatMap((entries) => Stream.fromAsyncIterable(entries, errorOf)),
     Stream.flatMap(({ name }) =>
       orNothing(Stream.fromEffect(attempt(() => fs.stat(`${root}/${folder}/${name}`)))).pipe(
-        Stream.filter((found) => found.isFile()),
-        Stream.map(({ mtimeMs, size }) => ({ key: `${folder}/${name}`, size, modifiedMs: mtimeMs }))
+        Stream.map((stats) => ({ key: `${folder}/${name}`, stats }))
       )
     )
+  )
+
+const filesIn = (root: string, folder: string) =>
+  entriesIn(root, folder).pipe(
+    Stream.filter(({ stats }) => stats.isFile()),
+    Stream.map(({ key, stats }) => ({ key, size: stats.size, modifiedMs: stats.mtimeMs }))
   )
 
 const orNothing = <A>(stream: Stream.Stream<A, StorageError>) =>

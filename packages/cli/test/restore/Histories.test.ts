@@ -1,12 +1,13 @@
 import { assert, it } from "@effect/vitest"
 import { empty } from "@distri/store/state/State"
 import * as Effect from "effect/Effect"
-import { rmSync } from "node:fs"
+import { globSync, rmSync } from "node:fs"
+import { chainId, collection } from "../../../core/src/database/node/storageRecords.ts"
 import { newFolder } from "../../../harness/newFolder.ts"
 import { commands } from "../inProcess.ts"
 import { archiveWriter } from "./archiveWriter.ts"
 
-const { succeed } = commands()
+const { error, succeed } = commands()
 
 it.live("[CB27] a restore does not name a history that it contains", () =>
   Effect.gen(function* () {
@@ -43,6 +44,36 @@ it.live("[CB29] [SO12] a restore passes a dead chain, and warns of a storage wit
     assert.notInclude(yield* notes(""), "incomplete copy")
     rmSync(`${folder}/marks`, { recursive: true })
     assert.include(yield* notes(""), "incomplete copy")
+  })
+)
+
+it.live("[CB8] a copy that lacks empty files or its log is not restored short in silence", () =>
+  Effect.gen(function* () {
+    const folder = yield* newFolder
+    const remove = (pattern: string) =>
+      globSync(`${folder}/${pattern}`).forEach((path) => rmSync(path, { recursive: true }))
+    const notes = Effect.map(succeed(`restore ${folder} --check`), ({ stderr }) => stderr)
+    const chain = archiveWriter(folder, "a", 1, empty)
+    for (const name of ["a", collection, "z"])
+      chain.write("09:00", { _tag: "CreateCollection", collection: name })
+    chain.backUp()
+    remove("log")
+    assert.notInclude(yield* notes, "incomplete copy")
+
+    chain.write("10:00", { _tag: "AddDocument", collection, document: { _id: chainId } })
+    chain.backUp()
+    for (const clock of ["10:01", "11:00", "13:00"]) {
+      chain.write(clock)
+      chain.ship()
+    }
+    for (const pattern of ["log/*[13579].hour", "log/*.hour", "log/*.scheduled"]) {
+      remove(pattern)
+      assert.include(yield* notes, "taking version 7,")
+    }
+    remove("log")
+    assert.include(yield* notes, "nothing in its folder log")
+    remove("backups/*.verified")
+    assert.include(yield* error(`restore ${folder} --check`), "copy the empty files too")
   })
 )
 

@@ -10,14 +10,37 @@ import type { StorageError } from "./StorageError.ts"
 
 type Lister = Pick<Storage["Service"], "list">
 
-/** The backups, the owner and the chains. */
+/** The backups, the owner and the chains, for a restore. */
 export const read = (
   storage: Storage["Service"]
 ): Effect.Effect<LogArchive.LogArchive, StorageError> =>
-  Effect.zipWith(History.reader(storage), chains(storage), (history, all) => ({
+  Effect.zipWith(History.reader(storage), chains(withLostHours(storage)), (history, all) => ({
     ...history,
     chains: all
   }))
+
+/** Also lists the marker of each hour that has segments and lacks one: a copy may have skipped empty objects (CB8). */
+const withLostHours = ({ list, listFolders }: Storage["Service"]): Lister => {
+  if (listFolders === undefined) return { list }
+  const markers = Effect.gen(function* () {
+    const listed = yield* Stream.runCollect(list(ArchiveKeys.folder))
+    const keys = new Set(listed.map(({ key }) => key))
+    const folders = listFolders(ArchiveKeys.folder).pipe(
+      Stream.flatMap(listFolders, { concurrency: 8 })
+    )
+    for (const folder of yield* Stream.runCollect(folders)) {
+      const key = ArchiveKeys.hourKeyOf(folder)
+      if (key === undefined || keys.has(key)) continue
+      const [first] = ArchiveKeys.segmentsAmong(yield* Stream.runCollect(list(folder)))
+      if (first !== undefined) listed.push({ key, size: 0, modifiedMs: first.modifiedMs })
+    }
+    return listed
+  })
+  return {
+    list: (folder) =>
+      folder === ArchiveKeys.folder ? Stream.fromIterableEffect(markers) : list(folder)
+  }
+}
 
 /** By number, descending. Lists the last hour of each chain (CB8), except for those in `ended` that have no new hour. */
 export const chains = Effect.fnUntraced(function* (

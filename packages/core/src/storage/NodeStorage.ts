@@ -12,7 +12,7 @@ import type { StorageError } from "./StorageError.ts"
  */
 export class NodeStorage extends Context.Service<
   NodeStorage,
-  Omit<Storage["Service"], "removeAbandoned"> & {
+  Pick<Storage["Service"], "put" | "get" | "delete" | "list"> & {
     /** No backup points to a file that was deleted before this log time. 0 if one may point to any bytes (BK14). */
     readonly retainedSinceMs: Effect.Effect<number, StorageError>
   }

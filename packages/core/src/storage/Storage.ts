@@ -38,6 +38,10 @@ export class Storage extends Context.Service<
     readonly delete: (key: string) => Effect.Effect<void, StorageError>
     /** The objects directly in a folder such as `files`, in any order. Reads them page by page. */
     readonly list: (folder: string) => Stream.Stream<StoredObject, StorageError>
+    /** The folders directly in a folder, such as `log/a` in `log`. With it, a restore finds the log of an incomplete copy. */
+    readonly listFolders?: (folder: string) => Stream.Stream<string, StorageError>
+    /** Whether an empty folder may take its place at any time. A node then checks its mark around each put and delete. */
+    readonly canBeUnmounted?: boolean
     /** Removes what crashes have left of puts that began before this time. */
     readonly removeAbandoned?: (beforeMs: number) => Effect.Effect<void, StorageError>
   }

@@ -109,6 +109,26 @@ test("[CB4] [CB7] [CB9] a long outage blocks no write, and ends in a gap and an 
   assert.deepStrictEqual(yield* restoredIds(bucket, { version }), ["a"])
 })
 
+test("[CB4] [RL26] a gap does not slow the writers", function* (bucket) {
+  const node = yield* start(bucket, smallLog)
+  for (const isDown of [true, false]) {
+    bucket.failureRatio = Number(isDown)
+    for (let n = 0; n < 100; n += 1)
+      yield* Effect.delay(node.add("a", 10_000 + n), isDown ? 1 : "50 millis")
+  }
+  assert.include(lines.join(), "has a gap")
+  assert.notInclude(lines.join(), "slows down writes")
+})
+
+test("[CB4] writes that keep overflowing the buffer begin a chain only every few seconds", function* (bucket) {
+  const node = yield* start(bucket, smallLog)
+  bucket.delayMaxMs = 50
+  for (let n = 0; n < 300; n += 1) yield* Effect.delay(node.add("a", 100_000 + n), "10 millis")
+  assert.isAtMost((yield* Archive.chains(bucket.storage)).length, 3)
+  yield* Effect.andThen(node.add("b"), Effect.sleep("15 seconds"))
+  assert.deepStrictEqual(yield* restoredIds(bucket), ["a", "b"])
+})
+
 test("[CB9] a leader that could not read its backup reports the range soon after an outage", function* (bucket) {
   yield* (yield* start(bucket)).stop
   let isBroken = true

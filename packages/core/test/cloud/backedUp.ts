@@ -20,6 +20,7 @@ import { ReplicatedLog } from "../../src/log/ReplicatedLog.ts"
 import { replaceFile } from "../../src/log/storage/internal/dataFolder.ts"
 import * as Archive from "../../src/storage/Archive.ts"
 import { MemoryBucket } from "../../src/storage/MemoryBucket.ts"
+import { NodeStorage } from "../../src/storage/NodeStorage.ts"
 import * as RestorePoints from "../../src/storage/pure/RestorePoints.ts"
 
 /** The log of the running test. */
@@ -52,9 +53,14 @@ export const launch = Effect.fnUntraced(function* (
   options: Partial<CloudNodeOptions> = {},
   port = 7401
 ) {
-  let parts!: readonly [Database["Service"], ReplicatedLog["Service"], LogMember["Service"]]
+  let parts!: readonly [
+    Database["Service"],
+    ReplicatedLog["Service"],
+    LogMember["Service"],
+    NodeStorage["Service"]
+  ]
   const expose = Effect.gen(function* () {
-    parts = [rawOf(yield* Database), yield* ReplicatedLog, yield* LogMember]
+    parts = [rawOf(yield* Database), yield* ReplicatedLog, yield* LogMember, yield* NodeStorage]
   })
   const scope = yield* Scope.fork(yield* Effect.scope)
   const storage = Layer.succeed(Storage, bucket.storage)
@@ -65,11 +71,13 @@ export const launch = Effect.fnUntraced(function* (
     Scope.provide(scope),
     Effect.onError(() => Scope.close(scope, Exit.void))
   )
-  const [database, log, member] = parts
+  const [database, log, member, nodeStorage] = parts
   const { execute } = database.documents
   yield* Effect.ignore(execute({ _tag: "CreateCollection", collection: "notes" }))
   return {
     log,
+    storage: nodeStorage,
+    backup: database.backup,
     stepDown: member.transferLeadership,
     add: (id: string, size = 0, collection = "notes") =>
       execute({
@@ -102,10 +110,14 @@ export const restoredIds = (bucket: MemoryBucket, at?: RestorePoints.Moment) =>
     Array.from(Tree.entries(Tree.get(state.collections, "notes")!.documents), ([id]) => id)
   )
 
-export const restore = Effect.fnUntraced(function* (bucket: MemoryBucket, port: number) {
+/** Writes the file `/saved/backup`. */
+export const save = Effect.fnUntraced(function* <E>(bytes: Stream.Stream<Uint8Array, E>) {
   const disk = yield* Disk
-  const bytes = yield* Stream.mkUint8Array((yield* restored(bucket)).bytes)
   yield* disk.makeDirectory("/saved")
-  yield* replaceFile({ disk, directory: "/saved" }, "backup", bytes)
+  yield* replaceFile({ disk, directory: "/saved" }, "backup", yield* Stream.mkUint8Array(bytes))
+})
+
+export const restore = Effect.fnUntraced(function* (bucket: MemoryBucket, port: number) {
+  yield* save((yield* restored(bucket)).bytes)
   return yield* start(bucket, { restore: "/saved/backup" }, port)
 })

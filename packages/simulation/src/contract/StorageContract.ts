@@ -60,6 +60,12 @@ export const tests: ReadonlyArray<ContractTest<Storage>> = [
       keys.map((key) => `${key} 2`),
       "the folder"
     )
+    if (storage.listFolders)
+      assertEqual(
+        yield* Stream.runCollect(storage.listFolders("files")),
+        ["files/inner"],
+        "its folders"
+      )
   }),
   contractTest("[SO2] refuses what is no key", function* () {
     const storage = yield* Storage

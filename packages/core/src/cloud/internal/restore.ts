@@ -9,6 +9,7 @@ import { hex } from "../../log/storage/pure/SnapshotLayout.ts"
 import * as Sha256 from "../../sha256.ts"
 import { markIn } from "./storage/claim.ts"
 import type { Restored } from "./storage/restoreCheck.ts"
+import { originOf } from "./storage/staleEvidence.ts"
 
 /**
  * Verifies the backup that the option `restore` names, or else the one in the data folder. Returns undefined
@@ -75,7 +76,8 @@ const verifyBackup = Effect.fnUntraced(function* (path: string) {
     time,
     store: Effect.orDie(snapshots.write(`${version}-${incarnation}`, snapshot, expected)),
     commands: Backup.expireAllSessions(state),
-    mark: markIn(state)
+    mark: markIn(state),
+    origin: originOf(state)
   } satisfies Restored
 })
 

@@ -67,6 +67,12 @@ export const hourKey = (chain: string, hour: number) => `${folder}/${chain}.${ho
 
 export const hourFolder = (chain: string, hour: number) => `${folder}/${chain}/${hour}`
 
+/** The `hourKey` that belongs to an `hourFolder`. */
+export const hourKeyOf = (path: string) => {
+  const [, chain, hour] = /^log\/([^/]+)\/(\d+)$/.exec(path) ?? []
+  return chain === undefined ? undefined : hourKey(chain, Number(hour))
+}
+
 export const linkKey = (chain: string, backup: string, kind: Link["kind"]) =>
   `${folder}/${chain}.${backup}.${kind}`
 

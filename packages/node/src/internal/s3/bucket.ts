@@ -44,17 +44,8 @@ const make = (requests: Requests.Requests, options: S3Options): Storage["Service
   if (!Bucket) throw new TypeError(`S3.layer needs a bucket: S3.layer({ bucket: "shop" })`)
   const root = prefix ? prefix.replace(/\/?$/, "/") : ""
   const targetOf = (key: string) => Effect.map(checkKey(key), () => ({ Bucket, Key: root + key }))
-  const objectsIn = ({ Key }: Target) =>
-    Stream.paginate({ Bucket, Prefix: `${Key}/`, Delimiter: "/" }, (request) =>
-      Effect.map(
-        send((abort) => client.listObjectsV2(request, abort)),
-        ({ Contents = [], IsTruncated, NextContinuationToken: ContinuationToken }) =>
-          [
-            Contents,
-            IsTruncated ? Option.some({ ...request, ContinuationToken }) : Option.none()
-          ] as const
-      )
-    )
+  const pagesOf = (folder: string) =>
+    Stream.unwrap(Effect.map(targetOf(folder), (target) => listPages(requests, target)))
   // Without a prefix, with which MinIO would list none.
   const uploads = Stream.paginate({ Bucket }, (request) =>
     Effect.map(
@@ -89,13 +80,20 @@ const make = (requests: Requests.Requests, options: S3Options): Storage["Service
         Effect.catchIf(isNotFound, () => Effect.void)
       ),
     list: (folder) =>
-      Stream.unwrap(Effect.map(targetOf(folder), objectsIn)).pipe(
+      pagesOf(folder).pipe(
+        Stream.flatMap(({ Contents = [] }) => Stream.fromArray(Contents)),
         Stream.map(({ Key, LastModified, Size }) => ({
           key: Key!.slice(root.length),
           size: Size!,
           modifiedMs: LastModified!.getTime()
         })),
         Stream.filter(({ key }) => isKey(key))
+      ),
+    listFolders: (folder) =>
+      pagesOf(folder).pipe(
+        Stream.flatMap(({ CommonPrefixes = [] }) => Stream.fromArray(CommonPrefixes)),
+        Stream.map(({ Prefix }) => Prefix!.slice(root.length, -1)),
+        Stream.filter(isKey)
       ),
     removeAbandoned: (beforeMs) =>
       Stream.runForEach(uploads, ({ Initiated, Key, UploadId }) =>
@@ -109,6 +107,17 @@ const make = (requests: Requests.Requests, options: S3Options): Storage["Service
       )
   }
 }
+
+const listPages = ({ client, send }: Requests.Requests, { Bucket, Key }: Target) =>
+  Stream.paginate({ Bucket, Prefix: `${Key}/`, Delimiter: "/" }, (request) =>
+    Effect.map(
+      send((abort) => client.listObjectsV2(request, abort)),
+      (page) => {
+        const next = { ...request, ContinuationToken: page.NextContinuationToken }
+        return [[page], page.IsTruncated ? Option.some(next) : Option.none()] as const
+      }
+    )
+  )
 
 /**
  * Goes on with a new request when a reply breaks off, as it does if its reader pauses for long. It fails

@@ -10,14 +10,14 @@ import * as Snapshot from "@distri/store/snapshot/Snapshot"
 import { digestInSteps } from "@distri/store/state/Digest"
 import * as Pacer from "../../../database/caller/internal/pacer.ts"
 import { RawDatabase } from "../../../database/node/RawDatabase.ts"
-import { type LogIndex, ReplicatedLog } from "../../../log/ReplicatedLog.ts"
+import { chainId, collection } from "../../../database/node/storageRecords.ts"
+import { type LogIndex, ReplicatedLog, retainedEntries } from "../../../log/ReplicatedLog.ts"
 import * as ArchiveKeys from "../../../storage/pure/ArchiveKeys.ts"
 import * as Housekeeping from "../../../storage/pure/Housekeeping.ts"
 import * as LogSegment from "../../../storage/pure/LogSegment.ts"
 import { endOf, isEntryOf, type LogTail } from "../../../storage/pure/LogTail.ts"
 import { segmentTools } from "../../../storage/segmentTools.ts"
 import type { Storage } from "../../../storage/Storage.ts"
-import { collection } from "./claim.ts"
 
 /** A chain, and the end of one of its segments. */
 export interface Head {
@@ -40,7 +40,7 @@ export const make = Effect.fnUntraced(function* (storage: Storage["Service"], ta
 
   const begin = Effect.fnUntraced(function* (number: number, cloud: string) {
     // Only a write tells the time of an idle log, and a restored one still has that of its backup.
-    const write = { collection, id: "chain", upsert: true, set: { number } }
+    const write = { collection, id: chainId, upsert: true, set: { number } }
     yield* database.documents.execute({ _tag: "UpdateDocument", ...write })
     const end = yield* cut()
     return yield* put(
@@ -114,7 +114,7 @@ const readLog = Effect.fnUntraced(function* (
 ) {
   const blocks: Array<Uint8Array> = []
   let [reached, bytes] = [end.index, 0]
-  yield* log.entries(end.index as LogIndex).pipe(
+  yield* retainedEntries(log, end.index as LogIndex).pipe(
     Stream.take(through - end.index + 1),
     Stream.takeWhile((entry) =>
       entry.index > end.index ? bytes <= maxBytes : isEntryOf(end, entry)
@@ -125,8 +125,7 @@ const readLog = Effect.fnUntraced(function* (
       bytes += blocks.at(-1)!.length
       reached += entries.length
       return Effect.yieldNow
-    }),
-    Effect.catchTag("Compacted", () => Effect.void)
+    })
   )
   return reached === through ? blocks : undefined
 })

@@ -18,7 +18,7 @@ import * as Base from "@distri/store/state/Base"
 import type { State } from "@distri/store/state/State"
 import * as Tree from "@distri/store/tree/Tree"
 import { Database } from "../../../database/node/Database.ts"
-import { systemPrefix } from "../../../database/node/internal/systemCollections.ts"
+import { collection } from "../../../database/node/storageRecords.ts"
 import { ReplicatedLog } from "../../../log/ReplicatedLog.ts"
 import { hex } from "../../../log/storage/pure/SnapshotLayout.ts"
 import { monotonicMs } from "../../../monotonicMs.ts"
@@ -39,10 +39,13 @@ export interface Claim {
 export interface Claims {
   readonly claimed: Effect.Effect<Claim, StorageError>
   /** `withMark`, for the mark of the claim. */
-  readonly marked: <A, E, R>(read: Effect.Effect<A, E, R>) => Effect.Effect<A, E | StorageError, R>
+  readonly marked: <A, E, R>(
+    request: Effect.Effect<A, E, R>
+  ) => Effect.Effect<A, E | StorageError, R>
 }
 
-export const collection = `${systemPrefix}storage`
+/** No mark: a node writes this object to learn the time of the storage. */
+export const clockKey = "marks/now"
 const ownerKey = Ownership.key
 
 /** How often a node repeats its claim. An heir waits ten times as long. Only tests change it. */
@@ -59,7 +62,7 @@ export const claim = Effect.fnUntraced(
     const mark = (yield* readMark) ?? (yield* makeMark)
     yield* requireMark(mark)
     const cloud = yield* cloudId
-    const record = (yield* readOwner) ?? (yield* withMark(mark, readOwner))
+    const record = (yield* readOwner) ?? (yield* withMark(storage, mark, readOwner))
     const [atMs, nowMs] = [yield* monotonicMs, yield* Clock.currentTimeMillis]
     const silence = Ownership.look(seen.silence, record, atMs, renewalMs)
     const [role, changed] = Ownership.step(record, cloud, nowMs, silence)
@@ -131,16 +134,32 @@ export const hasMark = Effect.fnUntraced(function* (key: string | undefined) {
   )
 })
 
-const requireMark = (key: string | undefined) =>
-  Effect.filterOrFail(hasMark(key), Boolean, () =>
-    refused(
-      `this node's storage is not the one that its cloud has used, or is not mounted; give all nodes the same, which on several machines is a bucket. To move a storage, copy all of it; to go on without its contents, create the empty file ${key} in the new one`
-    )
+const requireMark = Effect.fnUntraced(function* (key: string | undefined) {
+  if (yield* hasMark(key)) return
+  // With its mark in another cloud's storage, this cloud would become the owner, and delete that cloud's backups.
+  return yield* refused(
+    (yield* isOfAnotherCloud(key))
+      ? `this node's storage is not the one that its cloud has used: it has the backups or files of another cloud, and this node changes nothing there. If this cloud started empty while the storage was not mounted, stop all nodes, move their data folders away, and run "distri restore STORAGE --data FOLDER" for each node. Otherwise give this node the storage of its own cloud`
+      : `this node's storage is not the one that its cloud has used, or is not mounted; give all nodes the same, which on several machines is a bucket. To move a storage, copy all of it; to go on without its contents, create the empty file ${key} in the new one`
   )
+})
 
-/** Fails unless the storage has the mark both before and after `read`, since it may be mounted or unmounted meanwhile. */
-export const withMark = <A, E, R>(key: string | undefined, read: Effect.Effect<A, E, R>) =>
-  requireMark(key).pipe(Effect.andThen(read), Effect.tap(requireMark(key)))
+const isOfAnotherCloud = Effect.fnUntraced(function* (own: string | undefined) {
+  const storage = yield* Storage
+  const marks = (yield* Stream.runCollect(storage.list("marks"))).map(({ key }) => key)
+  if (marks.includes(own!) || marks.every((key) => key === clockKey)) return false
+  return Option.isSome(yield* anyContent(storage))
+})
+
+/** Fails unless the storage has the mark both before and after `request`, since it may be mounted or unmounted meanwhile. */
+export const withMark = <A, E, R>(
+  storage: Storage["Service"],
+  key: string | undefined,
+  request: Effect.Effect<A, E, R>
+) => {
+  const check = Effect.provideService(requireMark(key), Storage, storage)
+  return check.pipe(Effect.andThen(request), Effect.tap(check))
+}
 
 const readOwner = Effect.catchTag(Storage.use(readOwnership), "SchemaError", () =>
   refused(`${ownerKey} in the storage is damaged; delete it`)

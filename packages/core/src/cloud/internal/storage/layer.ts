@@ -20,7 +20,7 @@ import { storageUnderDev, type UnderDev } from "../../../storage/underDev.ts"
 import type { CloudNodeOptions } from "../../CloudNode.ts"
 import { StorageStats } from "../../StorageStats.ts"
 import * as Backups from "./backups.ts"
-import { type Claim, claim, type Claims, RenewalMs, withMark } from "./claim.ts"
+import { type Claim, claim, type Claims, clockKey, RenewalMs, withMark } from "./claim.ts"
 import type { LogHold } from "./logHold.ts"
 import { isSchedule } from "./options.ts"
 import * as Shipper from "./shipper.ts"
@@ -83,6 +83,9 @@ const start = Effect.fnUntraced(function* (
   const raw = yield* Storage
   const history = History.reader(raw)
   const { claimed, marked, problem, renew } = yield* keepClaim
+  // A bucket cannot be unmounted and charges for requests, so there the renewal of the claim suffices (SO12).
+  const change = <A, E, R>(right: Claims["claimed"], request: Effect.Effect<A, E, R>) =>
+    Effect.andThen(right, raw.canBeUnmounted ? marked(request) : request)
   const stale = hold ? yield* StaleCheck.make(options, history, hold) : StaleCheck.none
   const current = Effect.suspend(() => {
     const issue = stale.problem()
@@ -94,13 +97,13 @@ const start = Effect.fnUntraced(function* (
     () => refused("nothing is deleted from the storage for ten minutes after a restore")
   )
   const storage = NodeStorage.of({
-    put: (key, bytes) => Effect.andThen(claimed, raw.put(key, bytes)),
+    put: (key, bytes) => change(claimed, raw.put(key, bytes)),
     // In the wrong storage nothing is found, and the missing mark says why.
     get: (key, range) =>
       Stream.tapError(raw.get(key, range), (error) =>
         isNotFound(error) ? marked(Effect.void) : Effect.void
       ),
-    delete: (key) => Effect.andThen(owned, raw.delete(key)),
+    delete: (key) => change(owned, raw.delete(key)),
     list: (folder) => raw.list(folder),
     retainedSinceMs: Effect.zipWith(claimed, marked(history), ({ cloud }, { backups: all }) => {
       if (schedule === undefined && all.length > 0) warnOnce(unrotated)
@@ -111,7 +114,7 @@ const start = Effect.fnUntraced(function* (
   })
   const isExternal = (yield* ReplicatedLog).documents !== undefined
   if (tail && isExternal) yield* Effect.logInfo(onPostgres)
-  const put: typeof raw.put = (key, bytes) => Effect.andThen(current, raw.put(key, bytes))
+  const put: typeof raw.put = (key, bytes) => change(current, raw.put(key, bytes))
   const [archive, claims] = [
     { ...storage, put },
     { claimed: current, marked }
@@ -122,7 +125,7 @@ const start = Effect.fnUntraced(function* (
   const renewOrCheck = renew.pipe(Effect.catch(() => stale.ifReplaced))
   const loops = [
     Effect.forever(Effect.delay(renewOrCheck, yield* RenewalMs)),
-    Effect.repeat(Effect.ignore(Effect.andThen(owned, tidy(raw))), Schedule.spaced("6 hours")),
+    Effect.repeat(Effect.ignore(change(owned, tidy(raw))), Schedule.spaced("6 hours")),
     backups?.run ?? Effect.void,
     ...(shipper ? [shipper.run] : [])
   ]
@@ -199,9 +202,9 @@ const tidy = (storage: Storage["Service"]) =>
 /** The storage dates its uploads, so it is asked for the time too, by writing an empty object (SO9). */
 const removeAbandoned = Effect.fnUntraced(function* (storage: Storage["Service"]) {
   if (storage.removeAbandoned === undefined) return
-  const key = "marks/now"
-  yield* storage.put(key, Stream.empty)
-  const written = (yield* Stream.runCollect(storage.list("marks"))).find((each) => each.key === key)
+  yield* storage.put(clockKey, Stream.empty)
+  const marks = yield* Stream.runCollect(storage.list("marks"))
+  const written = marks.find(({ key }) => key === clockKey)
   if (written !== undefined) yield* storage.removeAbandoned(written.modifiedMs - dayMs)
 })
 
@@ -229,10 +232,9 @@ const keepClaim = Effect.gen(function* () {
   const claimed = Effect.flatMap(monotonicMs, (nowMs) =>
     last !== undefined && nowMs - last.atMs < 2 * renewalMs ? Effect.succeed(last) : renew
   )
-  const marked: Claims["marked"] = (read) =>
+  const marked: Claims["marked"] = (request) =>
     Effect.flatMap(claimed, ({ mark }) =>
-      withMark(mark, read).pipe(
-        Effect.provideService(Storage, storage),
+      withMark(storage, mark, request).pipe(
         // Without the mark, the last claim must allow no further put or delete.
         Effect.tapError((error) =>
           error instanceof StorageError && error.reason === "Refused"

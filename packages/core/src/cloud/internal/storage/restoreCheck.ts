@@ -22,10 +22,12 @@ import { storageOf } from "./layer.ts"
 import { isSchedule } from "./options.ts"
 import * as Advice from "./staleAdvice.ts"
 import * as Evidence from "./staleEvidence.ts"
+import { originLacks } from "./tokenSearch.ts"
 
 export interface Restored extends InitialState {
   /** The mark of the backup's cloud, if that had a storage. */
   readonly mark: string | undefined
+  readonly origin: Evidence.Origin
 }
 
 /** Only the node that bootstraps the cloud runs `prepare`, so a node that joins is not checked. */
@@ -42,15 +44,15 @@ export const withRestoreCheck = (
       duration: restore === undefined ? "5 seconds" : "30 seconds",
       orElse: () => refused("it does not answer in time")
     }),
-    Effect.provide(Layer.fresh(storageOf(options))),
     Effect.matchEffect({
       onSuccess: Effect.fnUntraced(function* ([wasMarked, archive, isStillMarked]) {
         const stored = Staleness.latest(archive)
-        if (stored === undefined || !isLater(stored, initial))
+        if (stored === undefined || !(yield* originLacks(initial.origin, stored)))
           return restore === undefined || (wasMarked && isStillMarked)
             ? []
-            : [Evidence.uncheckedRestoreEntry(initial)]
-        const conflict = { id: stored.cloud, own: initial, stored }
+            : [Evidence.uncheckedRestoreEntry(initial.id, initial.origin)]
+        const hasDiverged = !isLater(stored, initial)
+        const conflict = { id: stored.cloud, hasDiverged, own: initial, stored }
         if (restore !== undefined && abandon !== conflict.id)
           return yield* dieWithAdvice(Advice.staleRestore(conflict, restore, data))
         yield* Effect.logWarning(Advice.abandoned(stored))
@@ -60,7 +62,8 @@ export const withRestoreCheck = (
         restore === undefined
           ? Effect.succeed([])
           : dieWithAdvice(Advice.uncheckedRestore(restore, issue, data))
-    })
+    }),
+    Effect.provide(Layer.fresh(storageOf(options)))
   )
   return { ...initial, prepare }
 }

@@ -32,7 +32,7 @@ const headMaxAgeMs = 60_000
 const failuresBeforeWarning = 6
 
 const gap =
-  "continuous backup has a gap, and starts again with a new backup: the log was compacted before it was uploaded"
+  "continuous backup has a gap, and starts again with a new backup: the log was compacted before it was uploaded. If this recurs while the storage works, raise log.retainedMaxBytes"
 
 const lost = (what: string, isRepaired: boolean) =>
   `continuous backup ${isRepaired ? "has uploaded a part of the log again" : "has a gap, and starts again with a new backup"}: ${what} is missing from the storage; check that no lifecycle rule or other program deletes from its folder log`
@@ -53,6 +53,10 @@ export const make = Effect.fnUntraced(function* (
   const lock = Semaphore.makeUnsafe(1)
   const [inTime, appendInTime] = [makeTimeout(() => 0), makeTimeout(() => tail.bytes)]
   let onLookDue: (() => void) | undefined
+  let gapAtMs = -Infinity
+  /** Writes that keep overflowing the tail would otherwise begin several chains a second. */
+  const isGapTooSoon = () =>
+    tail.nowMs() - gapAtMs < collectMs && (view.head?.end.index ?? Infinity) < tail.start.index
 
   const find = Effect.gen(function* () {
     const [{ cloud }, chains] = [yield* claimed, yield* marked(view.list)]
@@ -70,6 +74,7 @@ export const make = Effect.fnUntraced(function* (
       head && !hole && !isAbandoned ? yield* appendInTime(writer.append(head)) : undefined
     if (head && !continued) yield* inTime(staleCheck.repeat)
     const reached = continued ?? (yield* inTime(writer.begin(next, cloud)))
+    if (head && !continued) gapAtMs = tail.nowMs()
     if (hole) yield* Effect.logWarning(lost(`the segment after version ${hole.index}`, false))
     else if (isLost) yield* Effect.logWarning(lost("the last segment", continued !== undefined))
     else if (head && !continued && !isAbandoned) yield* Effect.logWarning(gap)
@@ -96,7 +101,7 @@ export const make = Effect.fnUntraced(function* (
 
   return {
     view,
-    run: task(ship, view, tail),
+    run: task(ship, view, tail, isGapTooSoon),
     /** A backup, or a search for holes, should not wait for the next minute. */
     onLookDue: (listener: () => void) => void (onLookDue = listener),
     /** Call it before the backup begins, so that the backup is of a version within the chain. */
@@ -117,12 +122,18 @@ const atStop = Effect.fnUntraced(function* <E>(flush: Effect.Effect<boolean, E>)
 })
 
 /** Handles its own failures, because a step that fails would rest from the budget of the other tasks. */
-const task = (ship: Effect.Effect<unknown, unknown>, view: ArchiveView, tail: LogTail) => {
+const task = (
+  ship: Effect.Effect<unknown, unknown>,
+  view: ArchiveView,
+  tail: LogTail,
+  isGapTooSoon: () => boolean
+) => {
   let failures = 0
   const step = Effect.gen(function* () {
     const waitMs = collectMs - (tail.lagMs ?? 0)
     if (view.head !== undefined && waitMs > 0 && tail.bytes < tail.maxBytes / 8)
       return Math.min(waitMs, 250)
+    if (isGapTooSoon()) return 250
     const exit = yield* Effect.exit(ship)
     if (exit._tag === "Success" && failures >= failuresBeforeWarning)
       yield* Effect.logInfo("continuous backup uploads the log again")

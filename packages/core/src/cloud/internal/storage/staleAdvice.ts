@@ -9,6 +9,8 @@ interface Conflict {
   readonly own: Position
   readonly stored: Latest
   readonly isReplaced?: boolean
+  /** `own` went on from an earlier state of the stored history. */
+  readonly hasDiverged: boolean
 }
 
 /** Where the node's data is. */
@@ -29,6 +31,13 @@ const abandon = (id: string) =>
 const storageHas = ({ isReplaced, stored }: Conflict) =>
   `The storage has ${describe(stored)}${isReplaced ? ", of a restored cloud that has replaced this one" : ""}.`
 
+const divergence = ({ hasDiverged }: Conflict, subject: string) =>
+  hasDiverged
+    ? [
+        `The two have diverged: ${subject} went on without the storage's last writes, so each may have writes that the other lacks, whichever version is higher.`
+      ]
+    : []
+
 export const staleCloud = (conflict: Conflict, { data, engine }: Place) =>
   engine ? staleEngine(conflict) : staleFolder(conflict, data)
 
@@ -37,6 +46,7 @@ const staleEngine = (conflict: Conflict) =>
     `this cloud is behind its own backup: the storage has writes that the engine lacks. The engine may have been restored to an earlier state, or a copy of it may have used the same storage.`,
     `The engine is at version ${conflict.own.index}, without those writes.`,
     storageHas(conflict),
+    ...divergence(conflict, "the engine"),
     `To continue from the storage, stop all nodes, run "distri engine copy --from STORAGE --to URL" with a new schema or stream in URL, and start the nodes on that.`,
     `To continue from the engine, ${abandon(conflict.id)}.`
   ].join("\n")
@@ -47,18 +57,20 @@ const staleFolder = (conflict: Conflict, data = "FOLDER") =>
     // Its log time is that of this start, and would make the folder look newer than the storage.
     `The data folder has version ${conflict.own.index}.`,
     storageHas(conflict),
+    ...divergence(conflict, "the data folder"),
     `If the current data folder still exists, start the node with that folder.`,
     `To continue from the storage, stop all nodes, move their data folders away, and ${restore(data)}.`,
     `To continue from the data folder, ${abandon(conflict.id)}.`
   ].join("\n")
 
-export const staleRestore = ({ id, own, stored }: Conflict, file: string, data = "FOLDER") =>
+export const staleRestore = (conflict: Conflict, file: string, data = "FOLDER") =>
   [
-    `the backup in restore (DISTRI_RESTORE) is behind the storage, so this node does not start a cloud from it. The setting may be left over from an earlier restore.`,
-    `${file} has ${describe(own)}.`,
-    `The storage has ${describe(stored)}.`,
+    `the backup in restore (DISTRI_RESTORE) is behind the storage, so this node does not start a cloud from it.${conflict.hasDiverged ? "" : " The setting may be left over from an earlier restore."}`,
+    `${file} has ${describe(conflict.own)}.`,
+    storageHas(conflict),
+    ...divergence(conflict, "the cloud of the file"),
     `To continue from the storage, unset DISTRI_RESTORE, and ${restore(data)}.`,
-    `To continue from the file, ${abandon(id)}.`
+    `To continue from the file, ${abandon(conflict.id)}.`
   ].join("\n")
 
 export const abandoned = (stored: Latest) =>

@@ -31,7 +31,7 @@ import { cloudId, hasMark, withMark } from "./claim.ts"
 import type { LogHold } from "./logHold.ts"
 import * as Advice from "./staleAdvice.ts"
 import * as Evidence from "./staleEvidence.ts"
-import { lacksToken } from "./tokenSearch.ts"
+import { lacksToken, originLacks } from "./tokenSearch.ts"
 
 export interface StaleCheck {
   /** Ends once the cloud is known to be current. Dies if it is stale. */
@@ -97,7 +97,7 @@ export const make = Effect.fnUntraced(function* (
   }).pipe(inTime, Effect.ignore, Effect.setContext(context))
   const check = Effect.gen(function* () {
     yield* Evidence.caughtUp
-    const listed = yield* Effect.result(inTime(withMark(yield* Evidence.readMark, read)))
+    const listed = yield* Effect.result(inTime(withMark(storage, yield* Evidence.readMark, read)))
     if (listed._tag === "Success") return yield* compareWith(listed.success)
     if (listed.failure.reason === "Refused") yield* checkUnmarked
     if (refusal === undefined) return yield* listed.failure
@@ -194,8 +194,10 @@ const compare = Effect.fnUntraced(function* (
   const isKnown = !isNew || abandoned === id || isForeign
   const token = isStart ? yield* Evidence.readToken : undefined
   if (!isKnown && !(yield* isMissing(stored, own, starts, token))) return undefined
-  if (id !== abandon && id !== abandoned)
-    return { id, isNew, isReplaced: successor !== undefined, own, stored }
+  if (id !== abandon && id !== abandoned) {
+    const hasDiverged = own.index >= stored.index || Staleness.differs(stored, starts)
+    return { id, isNew, isReplaced: successor !== undefined, hasDiverged, own, stored }
+  }
   const hasOpenEra = LiveChain.of(archive.chains, cloud)?.isAbandoned === false
   if (!isForeign && hasOpenEra && (id !== abandoned || stored.chain !== undefined)) {
     // The marker ends the era of all chains up to its own, so it goes on the chain that began last.
@@ -209,10 +211,10 @@ const compare = Effect.fnUntraced(function* (
   return undefined
 })
 
-/** The storage's last state, if it is later than a backup that this cloud was restored from unchecked (CB26). */
+/** The storage's last state, if it has writes beyond a backup that this cloud was restored from unchecked (CB26). */
 const afterRestore = Effect.fnUntraced(function* (archive: LogArchive) {
   const [restored, stored] = [yield* Evidence.readUncheckedRestore, Staleness.latest(archive)]
-  return restored && stored && LiveChain.isLater(stored, restored) ? stored : undefined
+  return restored && stored && (yield* originLacks(restored, stored)) ? stored : undefined
 })
 
 /** While a wrong clock stops log time, only the checksum of the chain's last entry, or else the token, tells two histories apart. */

@@ -11,12 +11,15 @@ import * as Schedule from "effect/Schedule"
 import * as Stream from "effect/Stream"
 import type { Operation } from "@distri/store/command/Command"
 import * as CommandCodec from "@distri/store/command/CommandCodec"
+import type { State } from "@distri/store/state/State"
+import * as Tree from "@distri/store/tree/Tree"
 import { RawDatabase } from "../../../database/node/RawDatabase.ts"
-import { type InitialState, initialStateIdOf } from "../../../log/membership/initialState.ts"
-import { type LogIndex, ReplicatedLog } from "../../../log/ReplicatedLog.ts"
+import { collection } from "../../../database/node/storageRecords.ts"
+import { initialStateIdOf } from "../../../log/membership/initialState.ts"
+import { type LogIndex, ReplicatedLog, retainedEntries } from "../../../log/ReplicatedLog.ts"
 import { positionOf } from "../../../storage/pure/Staleness.ts"
 import type { Position } from "../../../storage/pure/StoredBackups.ts"
-import { cloudId, collection } from "./claim.ts"
+import { cloudId } from "./claim.ts"
 import { IsExempt } from "./logHold.ts"
 
 /** A stored format: the document `history-CLOUD`. An id is a value of the option `abandon`. */
@@ -34,6 +37,13 @@ export interface Token {
   readonly value: string
 }
 
+/** The position of a backup that a cloud starts from, and the evidence in it. A stored format. */
+export interface Origin extends Position {
+  /** Positions through which the history of the backup has passed. */
+  readonly earlier: ReadonlyArray<Position>
+  readonly token?: Token
+}
+
 const startsMax = 64
 
 const barrier = Effect.flatMap(RawDatabase, (database) =>
@@ -48,13 +58,11 @@ export const caughtUp = Effect.retry(barrier, Schedule.spaced("100 millis")).pip
 )
 
 /** Empty if the entry was compacted, or the engine keeps no entries. */
-export const entryAt = Effect.fnUntraced(
-  function* (index: number) {
-    const { documents, entries } = yield* ReplicatedLog
-    return documents ? [] : Option.toArray(yield* Stream.runHead(entries(index as LogIndex)))
-  },
-  Effect.catchTag("Compacted", () => Effect.succeed([]))
-)
+export const entryAt = Effect.fnUntraced(function* (index: number) {
+  const log = yield* ReplicatedLog
+  if (log.documents) return []
+  return Option.toArray(yield* Stream.runHead(retainedEntries(log, index as LogIndex)))
+})
 
 const getById = Effect.fnUntraced(
   function* (id: string) {
@@ -89,14 +97,28 @@ export const readMark = Effect.map(
   (found) => found?.document["key"] as string | undefined
 )
 
-/** Stores the position of a backup that could not be compared with the storage, as `restore-ID` (CB26). */
-export const uncheckedRestoreEntry = ({ id, index, time }: InitialState): Uint8Array =>
-  encode({ _tag: "AddDocument", collection, document: { _id: `restore-${id}`, index, time } })
+/** A restored cloud continues the history of its original, so the evidence of every cloud counts. */
+export const originOf = (state: State): Origin => {
+  const documents = Tree.get(state.collections, collection)?.documents
+  const earlier: Array<Position> = []
+  let token: Token | undefined
+  for (const [id, { document, rev }] of documents ? Tree.entries(documents) : []) {
+    const { lacks, starts = [] } = (id.startsWith("history-") ? document : {}) as Evidence
+    earlier.push(...starts, ...(lacks ? [positionOf(lacks)] : []))
+    if (id.startsWith("token-") && rev > (token?.index ?? 0))
+      token = { index: rev, value: `${document["value"]}` }
+  }
+  return { ...positionOf(state), earlier, ...(token && { token }) }
+}
+
+/** Stores an origin that could not be compared with the storage, as `restore-ID` (CB26). */
+export const uncheckedRestoreEntry = (id: string, origin: Origin): Uint8Array =>
+  encode({ _tag: "AddDocument", collection, document: { _id: `restore-${id}`, ...(origin as {}) } })
 
 export const readUncheckedRestore = Effect.gen(function* () {
   const id = initialStateIdOf(yield* (yield* ReplicatedLog).identity)
   const found = id === undefined ? undefined : yield* getById(`restore-${id}`)
-  return found?.document as Position | undefined
+  return found?.document as Origin | undefined
 })
 
 export const readToken = Effect.map(

@@ -3,15 +3,16 @@ import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import * as Snapshot from "@distri/store/snapshot/Snapshot"
 import * as Backup from "../../../database/node/Backup.ts"
+import { collection } from "../../../database/node/storageRecords.ts"
 import * as Archive from "../../../storage/Archive.ts"
 import type { Segment } from "../../../storage/pure/ArchiveKeys.ts"
 import * as LogSegment from "../../../storage/pure/LogSegment.ts"
-import type { Latest } from "../../../storage/pure/Staleness.ts"
+import { isLater } from "../../../storage/pure/LiveChain.ts"
+import { differs, type Latest } from "../../../storage/pure/Staleness.ts"
 import { keysOf } from "../../../storage/pure/StoredBackups.ts"
 import { segmentTools } from "../../../storage/segmentTools.ts"
 import { Storage } from "../../../storage/Storage.ts"
-import { collection } from "./claim.ts"
-import type { Token } from "./staleEvidence.ts"
+import type { Origin, Token } from "./staleEvidence.ts"
 
 const bytesPerMsMin = 1000
 
@@ -22,6 +23,15 @@ export const lacksToken = (stored: Latest, token: Token) =>
     Effect.retry({ times: 2 }),
     Effect.orElseSucceed(() => false)
   )
+
+/**
+ * Whether the backup that a cloud starts from lacks writes of the storage (CB26). A later backup does so if it is of a
+ * stale cloud that went on.
+ */
+export const originLacks = Effect.fnUntraced(function* (origin: Origin, stored: Latest) {
+  if (isLater(stored, origin) || differs(stored, [origin, ...origin.earlier])) return true
+  return origin.token !== undefined && (yield* lacksToken(stored, origin.token))
+})
 
 const search = Effect.fnUntraced(function* ({ backup, chain }: Latest, token: Token) {
   const storage = yield* Storage

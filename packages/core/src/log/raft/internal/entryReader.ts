@@ -4,6 +4,8 @@
  */
 import type { SnapshotMeta } from "@distri/raft/SnapshotMeta"
 import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
+import * as Stream from "effect/Stream"
 import { coarseSleepWhile } from "../../../sharedTimer.ts"
 import type * as Random from "effect/Random"
 import type { Discovery } from "../../membership/bootstrap.ts"
@@ -77,6 +79,17 @@ export const readBatch = (
       })
     )
   })
+
+/** Ends at a compacted entry, and so requests no snapshot. */
+export const readRetained = (options: ReaderOptions, from: LogIndex) =>
+  Stream.paginate(from, (index) =>
+    index < (options.raftNode()?.committed.firstIndex ?? 0)
+      ? Effect.succeed([[], Option.none()])
+      : Effect.map(readBatch(options, index), (entries) => [
+          entries,
+          Option.some((index + entries.length) as LogIndex)
+        ])
+  )
 
 /**
  * Implements `ReplicatedLog.consume`. On the fast path, a listener passes newly committed entries to
