@@ -4,7 +4,7 @@
  * A block is a cache. The first search of a leaf makes it, and it lives as long as that leaf. So writes, builds and
  * snapshots treat an index on `$vector` like any other, and states that share a leaf share its block.
  *
- * The blocks of a process share one budget (VE12). A leaf that finds no room is packed again for each search. Eviction
+ * A node limits the memory of all blocks (VE12). A leaf that finds no room is packed again for each search. Eviction
  * would be slower: a search reads its leaves in order, and would evict each block before its next use.
  */
 import { dimensionsMax } from "../command/Limits.ts"
@@ -20,17 +20,16 @@ interface Block {
 }
 
 const blocks = new WeakMap<ReadonlyArray<Stored>, Block>()
-const budget = { bytes: 0, bytesMax: Infinity }
-/** Only the garbage collector knows when no state has a leaf any more. */
-const collected = new FinalizationRegistry<number>((bytes) => (budget.bytes -= bytes))
 let scratch: Uint8Array | undefined
 
-/** The size of the rows of all blocks, including unused ones that have not been collected yet. @category getters */
-export const cachedBytes = (): number => budget.bytes
+/** Returns the memory for the rows of a block, or undefined if there is no room. @category models */
+export type Allocator = (bytes: number) => Uint8Array | undefined
+
+let allocate: Allocator = (bytes) => new Uint8Array(bytes)
 
 /** Applies to the whole process, from the next block on. @category configuration */
-export const limitCache = (bytesMax: number): void => {
-  budget.bytesMax = bytesMax
+export const setAllocator = (allocator: Allocator): void => {
+  allocate = allocator
 }
 
 /**
@@ -44,17 +43,12 @@ export const rowsOf = (leaf: ReadonlyArray<Stored>, near: Near, isWhole: boolean
   if (known !== undefined && areSame(known.documents, leaf)) return known.rows
   const dimensions = near.vector.length
   const bytes = leaf.length * dimensions
-  const isKept = isWhole && budget.bytes + bytes <= budget.bytesMax
-  const rows = isKept
-    ? new Uint8Array(bytes)
-    : (scratch ??= new Uint8Array(Node.max * dimensionsMax)).subarray(0, bytes)
+  const kept = isWhole ? allocate(bytes) : undefined
+  const rows = kept ?? (scratch ??= new Uint8Array(Node.max * dimensionsMax)).subarray(0, bytes)
   for (const [at, { document }] of leaf.entries())
     rows.set(vectorAt(document, near.path)!, at * dimensions)
   Work.spend(leaf.length * Work.entryCost)
-  if (!isKept) return rows
-  blocks.set(leaf, { documents: leaf.slice(), rows })
-  budget.bytes += bytes
-  collected.register(rows, bytes)
+  if (kept !== undefined) blocks.set(leaf, { documents: leaf.slice(), rows })
   return rows
 }
 
