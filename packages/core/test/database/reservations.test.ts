@@ -23,3 +23,18 @@ for (const isLastReleased of [false, true])
         assert.closeTo((yield* Clock.currentTimeMillis) - startMs, 1000, 10)
       }).pipe(Effect.scoped)
   )
+
+simulated("[WR9] a transaction without a reservation waits for all turns of a holder", () =>
+  Effect.gen(function* () {
+    const { reserve } = yield* Reservations.make
+    const takeTurn = reserve({ transaction: "slow", keys, leaseMs: 1000 })
+    yield* takeTurn
+    const writer = yield* Effect.forkChild(reserve({ keys, leaseMs: 0 }))
+    yield* Effect.andThen(Effect.sleep(100), takeTurn)
+    yield* Effect.sleep(100)
+    assert.isUndefined(writer.pollUnsafe())
+    yield* reserve({ transaction: "slow", keys: [], leaseMs: 0 })
+    yield* Effect.sleep(100)
+    assert.isDefined(writer.pollUnsafe())
+  }).pipe(Effect.scoped)
+)

@@ -114,9 +114,10 @@ export class Turn {
     })
   }
 
-  /** Waits for those that have reserved `keys`, and takes no place. */
+  /** Waits for the current turns of those that have reserved `keys`, and takes no place. */
   awaitOthers(keys: ReadonlyArray<string>): Effect.Effect<void> {
-    return keys.length === 0 ? Effect.void : this.#queue.reserve({ keys: capped(keys), leaseMs: 0 })
+    const { leaseMinMs: leaseMs, reserve } = this.#queue
+    return keys.length === 0 ? Effect.void : reserve({ keys: capped(keys), leaseMs })
   }
 
   readonly release: Effect.Effect<unknown> = Effect.suspend(() =>

@@ -7,7 +7,8 @@
  * for earlier ones with overlapping keys, so there is no deadlock.
  *
  * The writers that have waited for a holder have shared reservations. They run together, and the next holder waits for
- * their commits. A holder that needs another turn goes to the end, so nobody waits for more than one of its turns.
+ * their commits. A holder that needs another turn goes to the end, so they wait for only one of its turns.
+ * A transaction without a reservation waits for all turns, or it would commit during the next one, again and again.
  */
 import * as Effect from "effect/Effect"
 import * as FiberMap from "effect/FiberMap"
@@ -26,7 +27,10 @@ export interface Covered {
 
 /** A reservation that waits or has been granted. */
 interface Entry extends Covered {
+  readonly id: number
   readonly released: Latch.Latch
+  /** Shared by the consecutive turns of a transaction. Opens when the last one is released. */
+  readonly finished: Latch.Latch
 }
 
 /** When this many reservations of one kind are queued, further transactions retry without one. */
@@ -40,36 +44,43 @@ const entriesMax = 2000
 export const make = Effect.gen(function* () {
   /** By transaction, in the order of arrival. */
   const [exclusive, shared] = [new Map<string, Entry>(), new Map<string, Entry>()]
-  const leaseTimers = yield* FiberMap.make<Entry>()
+  const leaseTimers = yield* FiberMap.make<number>()
+  let lastId = 0
   const entriesOf = (name: string) => (name.startsWith(sharedPrefix) ? shared : exclusive)
 
   const release = (name: string, entry: Entry | undefined) =>
     Effect.suspend(() => {
       if (entry === undefined) return Effect.void
-      if (entriesOf(name).get(name) === entry) entriesOf(name).delete(name)
-      return Effect.asVoid(entry.released.open)
+      const entries = entriesOf(name)
+      if (entries.get(name) === entry) entries.delete(name)
+      const hasNextTurn = entries.get(name)?.finished === entry.finished
+      return Effect.andThen(entry.released.open, hasNextTurn ? Effect.void : entry.finished.open)
     })
   const end = (name: string, entry: Entry | undefined) =>
-    entry ? Effect.andThen(FiberMap.remove(leaseTimers, entry), release(name, entry)) : Effect.void
+    entry
+      ? Effect.andThen(FiberMap.remove(leaseTimers, entry.id), release(name, entry))
+      : Effect.void
 
   const enqueue = ({ keys, leaseMs, transaction: name }: Required<Reservation>) => {
     const entries = entriesOf(name)
     const previous = entries.get(name)
     entries.delete(name)
     if (keys.length === 0 || leaseMs === 0 || entries.size >= entriesMax) return end(name, previous)
-    const awaiting = awaitAll(keys, entries === shared ? [exclusive] : [shared, exclusive])
-    const entry = { ...coveredBy(keys), released: Latch.makeUnsafe() }
+    const queues = entries === shared ? [exclusive] : [shared, exclusive]
+    const awaiting = awaitAll(keys, queues, "released")
+    const finished = previous?.finished ?? Latch.makeUnsafe()
+    const entry = { ...coveredBy(keys), id: ++lastId, released: Latch.makeUnsafe(), finished }
     // Before its previous turn ends, so that no writer finds the keys free in between.
     entries.set(name, entry)
     const granting = Effect.andThen(end(name, previous), awaiting)
-    const leasing = FiberMap.run(leaseTimers, entry, Effect.delay(release(name, entry), leaseMs))
+    const leasing = FiberMap.run(leaseTimers, entry.id, Effect.delay(release(name, entry), leaseMs))
     return Effect.onInterrupt(Effect.andThen(granting, leasing), () => release(name, entry))
   }
 
   const reserve = ({ keys, leaseMs, transaction }: Reservation): Effect.Effect<void> =>
     Effect.suspend(() =>
       transaction === undefined
-        ? awaitAll(keys, [exclusive])
+        ? awaitAll(keys, [exclusive], leaseMs === 0 ? "finished" : "released")
         : Effect.asVoid(enqueue({ keys, leaseMs, transaction }))
     )
   const isReserved = (keys: () => ReadonlyArray<string>) =>
@@ -78,11 +89,15 @@ export const make = Effect.gen(function* () {
 })
 
 /** Waits for the entries that overlap `keys` now. Starts with the latest, so that a release wakes only its successor. */
-const awaitAll = (keys: ReadonlyArray<string>, queues: ReadonlyArray<Map<string, Entry>>) => {
+const awaitAll = (
+  keys: ReadonlyArray<string>,
+  queues: ReadonlyArray<Map<string, Entry>>,
+  until: "released" | "finished"
+) => {
   const earlier = queues.flatMap((each) => Array.from(each.values())).filter(overlapsWith(keys))
   const next: Effect.Effect<void> = Effect.suspend(() => {
-    while (earlier.at(-1)?.released.isOpen()) earlier.pop()
-    return earlier.length === 0 ? Effect.void : Effect.andThen(earlier.pop()!.released.await, next)
+    while (earlier.at(-1)?.[until].isOpen()) earlier.pop()
+    return earlier.length === 0 ? Effect.void : Effect.andThen(earlier.pop()![until].await, next)
   })
   return next
 }

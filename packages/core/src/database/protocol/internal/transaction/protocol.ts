@@ -58,7 +58,8 @@ const Name = Schema.String.check(Schema.isMaxLength(256))
 
 /**
  * Requests an advisory lock on documents (`collection/id`) or whole collections (`collection/`). Empty `keys`
- * release the lock. Without `transaction`, the id of the holder, the request only waits for existing locks.
+ * release the lock. Without `transaction`, the id of the holder, the request only waits for existing locks: with a
+ * `leaseMs` of 0 for all turns of their holders, and otherwise for the current ones.
  */
 export const Reservation = Schema.Struct({
   transaction: Schema.optionalKey(Name),
