@@ -12,6 +12,7 @@ import * as Scope from "effect/Scope"
 import * as Workflow from "effect/workflow/Workflow"
 import { type WorkflowEngine, WorkflowInstance } from "effect/workflow/WorkflowEngine"
 import { ResultUnreadable, RunCancelled, StepNameReused, WorkDeleted } from "../../ClusterError.ts"
+import { ownPayload } from "../ownPayload.ts"
 import { retryTransient } from "../collections.ts"
 import { Cancellation, currentInstance, entityOfInstance, type Instance } from "../currentRun.ts"
 import { racePrefix } from "../effectInternals.ts"
@@ -143,7 +144,7 @@ export const guard = (engine: Engine, { awaited, reads, runs, unreadable }: Opti
     ...engine,
     register: (workflow, execute) =>
       engine.register(workflow, (payload, executionId) =>
-        Effect.andThen(names.begin, () => execute(payload, executionId)).pipe(
+        Effect.andThen(names.begin, () => execute(ownPayload(workflow, payload), executionId)).pipe(
           Effect.ensuring(holdFinalizers(unreadable))
         )
       ),

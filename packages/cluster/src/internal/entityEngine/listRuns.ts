@@ -12,7 +12,12 @@ import { asText, compareIds, dateOf, envelopeOf, timeOf } from "../envelopes.ts"
 import { checkWorkflow, entitiesOf, noSuchRun, type Reference } from "../journal/operator.ts"
 import type { Outcome } from "../journal/outcomes.ts"
 import { awaitedBy, masked, stepsMax } from "../journal/showRuns.ts"
-import { defaultLimit, notFound, type Parts as OperatorParts } from "../operator/parts.ts"
+import {
+  defaultLimit,
+  findSimilar,
+  notFound,
+  type Parts as OperatorParts
+} from "../operator/parts.ts"
 import { parentKey } from "../effectInternals.ts"
 import { hasEnded, outcomeOf } from "./envelopes.ts"
 import type { RunRequests } from "./runRequests.ts"
@@ -57,10 +62,22 @@ export const lookUp = Effect.fnUntraced(function* (parts: Parts, reference: Refe
   return entry && { ...entry }
 })
 
+const firstKey = Effect.fnUntraced(function* (
+  parts: Parts,
+  workflow: string,
+  keys: ReadonlyArray<string>
+) {
+  const entities = yield* Effect.forEach(keys, (id) => entitiesOf({ id, workflow }))
+  const table = yield* parts.runs.current
+  return keys.find((_, at) => entities[at]!.some((each) => table.get(each) !== undefined))
+})
+
 export const findRun = Effect.fnUntraced(function* (parts: Parts, { id, workflow }: Reference) {
   const entry = yield* lookUp(parts, { id, workflow })
   if (entry !== undefined) return entry
-  return yield* noSuchRun({ id, workflow }, workflowNames(parts, (yield* parts.runs.current).runs))
+  const similar = yield* findSimilar(id, (keys) => firstKey(parts, workflow, keys))
+  const { runs } = yield* parts.runs.current
+  return yield* noSuchRun({ id, workflow }, workflowNames(parts, runs), similar)
 })
 
 const runOf = (

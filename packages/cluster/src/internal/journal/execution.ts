@@ -7,7 +7,6 @@
  * ```
  */
 import * as Tracing from "@distri/core/rpc/Tracing"
-import { copierOf } from "@distri/core/unstable/rpc/codec/copyDecoded"
 import { Supervisor } from "@distri/core/unstable/supervisor"
 import * as Cause from "effect/Cause"
 import { Abandon } from "effect/cluster/ClusterSchema"
@@ -17,11 +16,11 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import { MaxOpsBeforeYield } from "effect/Scheduler"
-import * as SchemaAST from "effect/SchemaAST"
 import * as Scope from "effect/Scope"
 import * as Tracer from "effect/Tracer"
 import * as Workflow from "effect/workflow/Workflow"
 import { WorkflowInstance } from "effect/workflow/WorkflowEngine"
+import { ownPayload } from "../ownPayload.ts"
 import * as Children from "./children.ts"
 import type { Compensation, Finalizer } from "./compensations.ts"
 import { watching } from "./digests.ts"
@@ -51,11 +50,8 @@ export const execute = (
     const services = Context.make(MaxOpsBeforeYield, bodyOpsMax).pipe(
       Context.add(WebCrypto, watching(fiber.getRef(WebCrypto), underWay))
     )
-    // The constructor adds the defaults of fields that are newer than the run (FN65).
-    const { payloadSchema } = definition.workflow
-    const made = copierOf(SchemaAST.toType(payloadSchema.ast))(
-      payloadSchema.make(payload)
-    ) as object
+    const { workflow } = definition
+    const made = ownPayload(workflow, workflow.payloadSchema.make(payload) as object)
     return Effect.provideContext(definition.body(made, run.id), services)
   }) as Body
   // A suspended run releases its resources. `abandoned` holds its compensations back.
