@@ -29,7 +29,11 @@ export type { WithoutMistake as WithoutSlip } from "../internal/definition.ts"
 export { isOversized } from "../internal/limits.ts"
 
 /** The cloud has a fault that may pass. The block may still commit. @category errors */
-export class NotCommitted extends Data.TaggedError("NotCommitted")<{ readonly message: string }> {}
+export class NotCommitted extends Data.TaggedError("NotCommitted")<{
+  readonly message: string
+  /** Set if the block was stopped, because it kept conflicting with other writes (FN67). */
+  readonly isStarved?: boolean
+}> {}
 
 /**
  * `block` gets the services of the calling fiber, and `db`. Its result and its error are texts, which the caller
@@ -95,9 +99,10 @@ export const make: Effect.Effect<Run, never, Database | Scope.Scope> = Effect.ge
 const orNotCommitted = (cause: Cause.Cause<unknown>) => {
   const error = Cause.squash(cause)
   if (error instanceof Redirect) return Effect.fail(new NotCommitted({ message: error.reason }))
-  return error instanceof WrappedRpcError
-    ? Effect.fail(new NotCommitted({ message: error.error.message }))
-    : Effect.failCause(cause)
+  if (!(error instanceof WrappedRpcError)) return Effect.failCause(cause)
+  const { message } = error.error
+  const isStarved = error.error._tag === "DeadlineExceeded" && error.error.conflicts !== undefined
+  return Effect.fail(new NotCommitted({ message, ...(isStarved && { isStarved }) }))
 }
 
 /** The database keeps one outcome for each slot, and so for each block that runs at a time. */

@@ -107,10 +107,12 @@ const editDocuments = (node: Node, edit: BulkEdit, isDryRun: boolean) =>
 /** Direct writes do not wait for a mutation's turn. The sender halves a refused batch, which isolates their document. */
 const runsMaxOf = ({ operations }: Load) => (operations.length > 1 ? 10 : 200)
 
-const starved = ({ collection, operations: [first] }: Load) =>
-  invalid(
-    `other writes keep changing ${first && "id" in first ? `"${first.id}"` : "a document"} of "${collection}", or a document that it refers to; pause the program that makes them`
+const starved = (edit: BulkEdit) => {
+  const first = edit._tag === "Load" ? edit.operations[0] : undefined
+  return invalid(
+    `other writes keep changing ${first && "id" in first ? `"${first.id}"` : "a document"} of "${edit.collection}", or a document that it refers to; pause the program that makes them`
   )
+}
 
 const run = Effect.fnUntraced(function* (
   node: Node,
@@ -125,10 +127,11 @@ const run = Effect.fnUntraced(function* (
       `a node has other upgrades of "${edit.collection}" than when the command began; finish the deploy`
     )
   const trace: Trace = { place: {}, absent: [], clashes: [] }
-  let runs = 0
+  let [runs, isStarved] = [0, false]
   const writing = Effect.gen(function* () {
     trace.place = {}
     trace.clashes = []
+    if (isStarved) return yield* starved(edit)
     if (edit._tag !== "Load") return yield* editMatches(definition, edit)
     if (++runs > runsMaxOf(edit)) return yield* starved(edit)
     return mode !== "locate" && (yield* addTogether(node.host, definition, edit, trace))
@@ -148,7 +151,13 @@ const run = Effect.fnUntraced(function* (
     Effect.mapBoth({ onSuccess: Schema.encodeSync(Outcome), onFailure: Schema.encodeSync(Outcome) })
   ) as Effect.Effect<string, string>
   const key = isDryRun ? undefined : (yield* CurrentRequest).idempotencyKey
-  const text = yield* (yield* node.mutations)(EditDocuments._tag, block, key).pipe(
+  const committing = (yield* node.mutations)(EditDocuments._tag, block, key)
+  const text = yield* committing.pipe(
+    // The refusal is stored under the same key, so that no earlier attempt can commit after it.
+    Effect.catch((error) => {
+      isStarved = typeof error !== "string" && error.isStarved === true
+      return isStarved ? committing : Effect.fail(error)
+    }),
     Effect.catchDefect((defect) => refuse(defect, trace.place)),
     Effect.catch((error) => {
       if (typeof error === "string") return Effect.succeed(error)
