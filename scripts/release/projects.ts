@@ -111,13 +111,14 @@ const packagesByProject = {
   newest: [...withDriverAt(range), "bun@1.5.0", "deno@2.9.6"]
 }
 
+const distriWithPeers = () => [
+  packed().distri,
+  ...["sharp", "@nats-io/jetstream", "@nats-io/transport-node"].map(peer)
+]
+
 /** A project with the tarball of `distri`, its optional peers, and that release of Effect. */
 export const project = (name: keyof typeof packagesByProject) =>
-  install(name, () => [
-    packed().distri,
-    ...["sharp", "@nats-io/jetstream", "@nats-io/transport-node"].map(peer),
-    ...packagesByProject[name]
-  ])
+  install(name, () => [...distriWithPeers(), ...packagesByProject[name]])
 
 /** The first version of each minor release of Effect that the peer range allows, from the registry. */
 export const firstOfEachMinor = (): ReadonlyArray<string> =>
@@ -126,8 +127,7 @@ export const firstOfEachMinor = (): ReadonlyArray<string> =>
 /** A project with the tarball of `distri`, and exactly this release of Effect. */
 export const projectAt = (release: string) =>
   install(`effect-${release}`, () => [
-    packed().distri,
-    peer("sharp"),
+    ...distriWithPeers(),
     ...effectAt(release),
     `@effect/platform-node-shared@${release}`,
     ...reactAt(18)
