@@ -9,18 +9,14 @@ import { maySet } from "../src/internal/v8Flags.ts"
 const mebibyte = 2 ** 20
 
 it.each([
-  ["a small heap is left to V8", 100, 1, 0.9, false, 0],
-  ["an idle process is left to V8", 500, 0.01, 0, false, 0],
-  ["a quiet process may grow by a tenth", 500, 0.1, 0.9, true, 10],
-  ["the growth follows the rate", 500, 1.5, 0.9, true, 45],
-  ["the growth has a limit", 500, 5, 0.9, true, 75],
-  ["a calm process grows less", 500, 5, 0.2, true, 20],
-  ["at a high rate, V8 chooses the growth", 500, 20, 0.2, true, 0]
-])("[LI36] %s", (_, heapMiB, rateMiB, utilization, isBusy, growthPercent) =>
-  assert.deepEqual(settingsFor(heapMiB * mebibyte, rateMiB * mebibyte, utilization), {
-    isBusy,
-    growthPercent
-  })
+  ["a small heap is left to V8", 100, 1, false, 0],
+  ["an idle process is left to V8", 500, 0.01, false, 0],
+  ["a quiet process may grow by a tenth", 500, 0.1, true, 10],
+  ["the growth follows the rate", 500, 1.5, true, 45],
+  ["the growth has a limit", 500, 5, true, 75],
+  ["at a high rate, V8 chooses the growth", 500, 20, true, 0]
+])("[LI36] %s", (_, heapMiB, rateMiB, isBusy, growthPercent) =>
+  assert.deepEqual(settingsFor(heapMiB * mebibyte, rateMiB * mebibyte), { isBusy, growthPercent })
 )
 
 const growHeap = async (heapMiB: number, ...flags: ReadonlyArray<string>) => {

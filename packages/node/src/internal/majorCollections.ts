@@ -11,15 +11,12 @@
  * - On the command line, `predictable` implies many other flags, such as a single thread and a fixed random seed. V8
  *   applies implications only when it starts.
  * - The flag cannot be turned off safely, and keeps the young generation from shrinking. So it waits for a large heap.
- * - V8 keeps freed pages for reuse, so resident memory stays at the heap's peak. Only a memory-reducing collection
- *   returns them, and its pause grows with their number.
- * - `predictable` also removes the time limit of a marking step. If it is set during marking, the next step does all
- *   overdue work.
+ * - It also removes the time limit of a marking step. If it is set during marking, the next step does all overdue work.
  */
 import * as Result from "effect/Result"
 import * as fs from "node:fs"
 import * as os from "node:os"
-import { constants, performance, PerformanceObserver } from "node:perf_hooks"
+import { constants, PerformanceObserver } from "node:perf_hooks"
 import * as v8 from "node:v8"
 import { isMainThread } from "node:worker_threads"
 import { maySet, setFlag } from "./v8Flags.ts"
@@ -32,10 +29,6 @@ const idleMiBPerSecond = 0.02
 const rateMaxMiBPerSecond = 10
 /** V8 accepts 3 % of the time in collections, and this aims at 1 %. Their duration and interval both grow with the heap. */
 const percentPerMiBPerSecond = 30
-/** A process with time to spare spends up to about 8 % of a core on collections, which run in the background. */
-const calmPercentPerMiBPerSecond = 4
-/** The highest utilization of the event loop that counts as calm. A slower machine exceeds it sooner. */
-const calmUtilizationMax = 0.4
 const [percentMin, percentMax] = [10, 75]
 const periodSeconds = 10
 /** The memory reducer does not run before this. */
@@ -53,17 +46,11 @@ export interface Settings {
 
 const v8Defaults: Settings = { isBusy: false, growthPercent: 0 }
 
-export const settingsFor = (
-  oldBytes: number,
-  promotedBytesPerSecond: number,
-  utilization: number
-): Settings => {
+export const settingsFor = (oldBytes: number, promotedBytesPerSecond: number): Settings => {
   const rate = promotedBytesPerSecond / mebibyte
   if (oldBytes < heapMinBytes || rate < idleMiBPerSecond) return v8Defaults
   if (rate > rateMaxMiBPerSecond) return { isBusy: true, growthPercent: 0 }
-  const slope =
-    utilization <= calmUtilizationMax ? calmPercentPerMiBPerSecond : percentPerMiBPerSecond
-  const percent = Math.min(Math.max(percentMin, slope * rate), percentMax)
+  const percent = Math.min(Math.max(percentMin, percentPerMiBPerSecond * rate), percentMax)
   return { isBusy: true, growthPercent: Math.round(percent) }
 }
 
@@ -103,15 +90,12 @@ const onLargeHeap = (listener: () => void): void => {
 
 const followGrowth = (): void => {
   let bytesBefore = oldGenerationBytes()
-  let loopBefore = performance.eventLoopUtilization()
   setInterval(() => {
     const bytes = oldGenerationBytes()
     const rate = (bytes - bytesBefore) / periodSeconds
-    const { utilization } = performance.eventLoopUtilization(loopBefore)
     bytesBefore = bytes
-    loopBefore = performance.eventLoopUtilization()
     // A period with a major collection does not show the rate.
-    if (rate >= 0) apply(settingsFor(bytes, rate, utilization))
+    if (rate >= 0) apply(settingsFor(bytes, rate))
   }, periodSeconds * 1000).unref()
 }
 
