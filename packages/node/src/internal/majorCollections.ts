@@ -12,6 +12,8 @@
  *   applies implications only when it starts.
  * - The flag cannot be turned off safely, and keeps the young generation from shrinking. So it waits for a large heap.
  * - It also removes the time limit of a marking step. If it is set during marking, the next step does all overdue work.
+ * - V8 keeps freed pages for reuse, so resident memory stays at the heap's peak. Only a memory-reducing collection
+ *   returns them, and its pause grows with their number.
  */
 import * as Result from "effect/Result"
 import * as fs from "node:fs"
