@@ -50,6 +50,27 @@ it.effect("without variables a node is alone on its machine", () =>
   })
 )
 
+it.effect(
+  "[PG107] DISTRI_ENGINE selects PostgreSQL, but not beside a folder or another engine",
+  () =>
+    Effect.gen(function* () {
+      const DISTRI_ENGINE = "postgres://shop:s3cret@db/shop"
+      const settings = yield* on({ DISTRI_ENGINE })(Settings.readForNode)
+      assert.isTrue(Layer.isLayer(settings.engine))
+      assert.isUndefined(optionsIssue(settings))
+      assert.include(optionsIssue({ ...settings, engine: Layer.empty }), "remove one of the two")
+      assert.notProperty(yield* on({ DISTRI_ENGINE: "" })(Settings.readForNode), "engine")
+      for (const [variables, issue] of [
+        [{ DISTRI_ENGINE, DISTRI_DATA: "data" }, "distri engine move"],
+        [{ DISTRI_ENGINE: `"${DISTRI_ENGINE}"` }, "without quotes"]
+      ] as const) {
+        const { message } = yield* Effect.flip(on(variables)(Settings.readForNode))
+        assert.include(message, issue)
+        assert.notInclude(message, "s3cret")
+      }
+    })
+)
+
 const issueWith = (more: Record<string, string>) =>
   Effect.map(on({ DISTRI_DATA: "data", ...more })(Settings.readForNode), (settings) =>
     optionsIssue({ ...settings, engine: Layer.empty })

@@ -16,6 +16,9 @@ import { isSchedule } from "./internal/storage/options.ts"
 /** Marks the settings of a node in production. A symbol, so that it survives a spread of the settings. */
 export const expectsData = Symbol.for("@distri/core/expectsData")
 
+/** Keeps the engine of `DISTRI_ENGINE` in the settings, so that a node notices an option that replaces it (PG107). */
+export const engineOfVariable = Symbol.for("@distri/core/engineOfVariable")
+
 type Options = CloudNodeOptions & { readonly [expectsData]?: boolean }
 
 const isContinuous = ({ backup }: Options) => isSchedule(backup) && Boolean(backup.continuous)

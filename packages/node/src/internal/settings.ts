@@ -2,14 +2,14 @@
  * Reads node and client settings from environment variables. `DISTRI_NODES` is the same on every machine, and
  * each node finds its own entry by host name or IP address.
  */
-import { dataIsOffered } from "@distri/core/log/LogEngine"
+import { dataIsOffered, type EngineLayer } from "@distri/core/log/LogEngine"
 import { NodeId } from "@distri/core/rpc/UpdateInfo"
 import type { Storage } from "@distri/core/storage/Storage"
 import { storageUnderDev } from "@distri/core/storage/underDev"
 import * as Address from "@distri/core/transport/Address"
-import { expectsData } from "@distri/core/unstable/cloud/Production"
+import { engineOfVariable, expectsData } from "@distri/core/unstable/cloud/Production"
 import * as Effect from "effect/Effect"
-import type * as Layer from "effect/Layer"
+import * as Layer from "effect/Layer"
 import type * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import { randomBytes } from "node:crypto"
@@ -52,6 +52,8 @@ export interface Settings {
   readonly seeds: ReadonlyArray<string>
   /** The folder for the node's data. If undefined, the data is kept in memory. */
   readonly data: string | undefined
+  /** The PostgreSQL engine. Absent if `DISTRI_ENGINE` is unset or empty. */
+  readonly engine?: EngineLayer
   /** The path of the backup that a new cloud starts from. Absent if `DISTRI_RESTORE` is unset or empty. */
   readonly restore?: string
   /** The later writes in the storage that the cloud gives up. Absent if `DISTRI_ABANDON` is unset or empty. */
@@ -101,6 +103,7 @@ export const readForNode: Effect.Effect<Settings, SettingRefused> = Effect.gen(f
     seeds: nodes.filter((node) => node !== self),
     data,
     ...expectation,
+    ...(yield* readEngine(DISTRI_UNDER_DEV ? undefined : data)),
     ...(yield* readVoter),
     ...(yield* DISTRI_UNDER_DEV ? readStorageUnderDev(data) : readStorage(data)),
     ...(DISTRI_UNDER_DEV ? { [dataIsOffered]: true } : {}),
@@ -122,6 +125,49 @@ const readData: Effect.Effect<Pick<Settings, "data">, SettingRefused> = Effect.g
   if (data !== undefined) yield* checkPath("DISTRI_DATA", data)
   return { data, ...(NODE_ENV === "production" && { [expectsData]: true }) }
 }).pipe(Effect.mapError((issue) => settingError("DISTRI_DATA", issue)))
+
+/** Messages never show the URL, which may have a password. */
+const readEngine = Effect.fnUntraced(
+  function* (data: string | undefined): Effect.fn.Return<Pick<Settings, "engine">, string> {
+    yield* warnOfMisspelt("DISTRI_ENGINE")
+    const url = (yield* Environment).DISTRI_ENGINE?.trim()
+    if (!url) return {}
+    if (!/^postgres(ql)?:\/\//i.test(url))
+      return yield* Effect.fail(
+        "write postgres://USER:PASSWORD@HOST:PORT/DATABASE?schema=NAME without quotes, or unset it"
+      )
+    if (data !== undefined)
+      return yield* Effect.fail(
+        'a node on PostgreSQL has no data folder, so unset DISTRI_DATA. If the folder has data, first run "distri engine move" while the old cloud runs'
+      )
+    const engine = Layer.orDie((yield* importPostgres).PostgresEngine.layer({ url }))
+    const selected = { engine, [engineOfVariable]: engine }
+    return selected
+  },
+  Effect.mapError((issue) => settingError("DISTRI_ENGINE", issue))
+)
+
+interface Postgres {
+  readonly PostgresEngine: { readonly layer: (options: { url: string }) => EngineLayer<unknown> }
+}
+
+/** In the package `distri`, as a package of its own, and in this repository, where a dependency would be a cycle. */
+const postgresModules = [
+  "../../../postgres/src/index.js",
+  "@distri/postgres",
+  "../../../postgres/src/index.ts"
+]
+
+/** By a variable, so that a bundler does not look for the optional driver. */
+const importPostgres = Effect.firstSuccessOf(
+  postgresModules.map((name) =>
+    Effect.tryPromise({
+      try: (): Promise<Postgres> => import(/* @vite-ignore */ /* webpackIgnore: true */ name),
+      catch: () =>
+        "the engine cannot be loaded; install @effect/sql-pg, in the version of effect (4.2.1 or later). In a bundle, use the option engine instead"
+    })
+  )
+)
 
 const openStorage = (variable: string, location: string) =>
   Effect.tap(StorageLocation.open(location), () =>

@@ -12,6 +12,7 @@ import type * as Service from "../../rpc/Service.ts"
 import { optionsOf } from "../../rpc/Service.ts"
 import { reportMaxBytes, NodeId, UpdateInfo } from "../../rpc/UpdateInfo.ts"
 import * as Address from "../../transport/Address.ts"
+import { engineOfVariable } from "../Production.ts"
 import { findInNodeOptions } from "./nodeOptions.ts"
 import { backupCallers, storageIssue } from "./storage/options.ts"
 
@@ -151,7 +152,9 @@ export const optionsIssue = (options: unknown): string | undefined => {
     return `a node has to know where to listen: CloudNode.layer(services, { listen: "127.0.0.1:7400" })`
   const issue = findInNodeOptions(options) ?? storageIssue(Object(options))
   if (issue !== undefined) return issue
-  const { engine, [dataIsOffered]: isOffered } = Object(options)
+  const { engine, [dataIsOffered]: isOffered, [engineOfVariable]: selected } = Object(options)
+  if (selected !== undefined && selected !== engine)
+    return "DISTRI_ENGINE and the option engine both select an engine; remove one of the two"
   const given = { ...options, backup: backupCallers(Object(options)) }
   const result = decodeOptions(engine && isOffered ? { ...given, data: undefined } : given)
   return Result.isFailure(result)
