@@ -23,7 +23,7 @@ export class TooLarge extends Schema.TaggedError<TooLarge>()("TooLarge", {
  * - `Joining`: this node has not joined a cloud yet.
  * - `Stopping`: the log is closed. `StorageFull`: the storage has no free space.
  * - `SnapshotGone`: a newer snapshot replaced the requested one.
- * - `NotWriter`: this node is a replica; send the request to a voter or learner.
+ * - `NotWriter`: `distri engine move` holds the cloud's writes. Within a node: it may not write a snapshot.
  * - `LogRegressed`, `WrongCluster`: the log permanently differs from the one that this node follows.
  * - `Unsupported`: an entry needs a newer release than this node runs.
  * - `Behind`: this node has not applied the requested version, or repairs its replica.
@@ -60,7 +60,7 @@ const explanations = {
   StorageFull:
     "the storage is full, and even a delete needs space; make room on the disk of the node, or of the engine's server",
   SnapshotGone: "a newer snapshot or version replaced the requested one; retry",
-  NotWriter: "this node only copies the log; use a node that is a member",
+  NotWriter: `this cloud is moving or has moved to PostgreSQL, so it accepts no writes. Retry once its nodes have restarted with DISTRI_ENGINE. If the move was interrupted, repeat "distri engine move", or add --cancel`,
   LogRegressed:
     "the log was recreated without this node's entries; restart this node to follow it, with another folder if it has one (data)",
   WrongCluster: "the log belongs to another cloud; check the addresses",

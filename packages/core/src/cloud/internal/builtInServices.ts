@@ -10,6 +10,7 @@ import { ConsumerServices } from "../ConsumerServices.ts"
 import { Diagnosis } from "../Diagnosis.ts"
 import { EngineStats } from "../EngineStats.ts"
 import { ListFailures } from "../FailureService.ts"
+import { MoveServices, ObeysHold } from "../MoveServices.ts"
 import { NodeRequest } from "../NodeRequests.ts"
 import { DashboardStats, DetailedStats, PublicServices } from "../PublicServices.ts"
 import { ReplicaStats } from "../ReplicaStats.ts"
@@ -26,6 +27,7 @@ const statusServices = PublicServices.add(
   IndexStats,
   ReplicaStats,
   MissingIndexes,
+  ObeysHold,
   NodeList.ListNodes
 )
 
@@ -34,7 +36,8 @@ export const guardedServices = DatabaseServices.merge(
   LogServices,
   AccessServices,
   WorkflowServices,
-  ConsumerServices
+  ConsumerServices,
+  MoveServices
 ).add(BackupService.TakeBackup, ListFailures, NodeRequest, OtherReplicas.CopyReplica)
 
 export const builtInServices = statusServices.merge(guardedServices)

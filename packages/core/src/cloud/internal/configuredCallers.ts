@@ -6,13 +6,18 @@ import * as BackupService from "../BackupService.ts"
 import { ConsumerServices } from "../ConsumerServices.ts"
 import { DataServices } from "../DataServices.ts"
 import { ListFailures } from "../FailureService.ts"
+import { GetMove, SetMove, TakeMoveCopy } from "../MoveServices.ts"
 import * as NodePart from "../NodePart.ts"
 import { UserServices } from "../UserServices.ts"
 import { WorkflowServices } from "../workflows/WorkflowServices.ts"
 
 const operatorServices = WorkflowServices.merge(ConsumerServices, DataServices, UserServices).add(
-  ListFailures
+  ListFailures,
+  GetMove,
+  SetMove
 )
+
+const backupServices = [BackupService.TakeBackup._tag, TakeMoveCopy._tag]
 
 /** Clients of the database pass by rules, so a node that has some admits only those that it is told of (AC8). */
 export const databaseCallers = (given: Callers | undefined, { options }: Gate) => {
@@ -42,7 +47,7 @@ export const configuredCallers = (
     for (const name of DatabaseServices.requests.keys()) callers.set(name, database)
   if (backupDefault !== undefined)
     for (const name of operatorServices.requests.keys()) callers.set(name, backupDefault)
-  if (backup !== undefined) callers.set(BackupService.TakeBackup._tag, backup)
+  if (backup !== undefined) for (const name of backupServices) callers.set(name, backup)
   return callers
 }
 
@@ -50,5 +55,5 @@ export const configuredCallers = (
 export const forOperator = (backup: Callers | undefined): ReadonlySet<string> =>
   new Set([
     ...DatabaseServices.merge(operatorServices).requests.keys(),
-    ...(backup === undefined ? [BackupService.TakeBackup._tag] : [])
+    ...(backup === undefined ? backupServices : [])
   ])

@@ -111,7 +111,8 @@ const knownResult = (
   const error = limitError(state, command, limits, grows, addsDocument)
   if (error === undefined) return undefined
   // A mutation that writes only its outcome, to a system collection, still takes a key.
-  const isExempt = grows === undefined && isExemptFromLimits(command.operation)
+  const isExempt =
+    error._tag !== "Unavailable" && grows === undefined && isExemptFromLimits(command.operation)
   return isExempt ? undefined : Result.fail(error)
 }
 

@@ -21,6 +21,7 @@ import type { Result as StoreResult, Written } from "@distri/store/command/Resul
 import { transientRefusals } from "@distri/store/command/retries"
 import { keyName } from "@distri/store/state/resultFingerprints"
 import type { State } from "@distri/store/state/State"
+import * as Hold from "@distri/store/unstable/apply/hold"
 import type { LogIndex } from "@distri/store/value/LogIndex"
 import * as Work from "@distri/store/Work"
 import type { ExternalDocuments } from "../../../log/ExternalDocuments.ts"
@@ -28,7 +29,7 @@ import { Ambiguous, TooLarge, type Unavailable, ReplicatedLog } from "../../../l
 import { monotonicMsOf } from "../../../monotonicMs.ts"
 import type { WriteError } from "../../protocol/DatabaseError.ts"
 import { type Appended, isSettled, makeAppender } from "./appender.ts"
-import type { Limits } from "./limits.ts"
+import { heldError, type Limits } from "./limits.ts"
 import type { Pacer } from "../../caller/internal/pacer.ts"
 import { reject } from "../../protocol/internal/refusals.ts"
 import type { Replica } from "./replica.ts"
@@ -256,6 +257,8 @@ const toResult = (
   mayBeDuplicate = false
 ): Result.Result<Written, WriteError> => {
   if (storeResult === undefined) return Result.fail(new Ambiguous({ id }))
+  if (storeResult === Hold.refusal)
+    return Result.fail(mayBeDuplicate ? new Ambiguous({ id }) : heldError())
   // Some refusals, such as `SessionExpired`, concern this attempt only. The earlier one may still have run.
   if (mayBeDuplicate && transientRefusals.includes(storeResult._tag))
     return Result.fail(new Ambiguous({ id }))

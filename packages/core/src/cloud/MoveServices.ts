@@ -1,0 +1,206 @@
+/**
+ * The services through which `distri engine move` holds the writes of a cloud, and takes the copy.
+ *
+ * `store/apply/hold.ts` enforces the hold, and `cli/move/steps.ts` orders these calls. Each change names the revision
+ * that it replaces, so a delayed call of a killed command cannot undo a later one (PG103).
+ */
+import * as Effect from "effect/Effect"
+import * as RpcGroup from "effect/rpc/RpcGroup"
+import * as Schema from "effect/Schema"
+import * as Stream from "effect/Stream"
+import * as SubscriptionRef from "effect/SubscriptionRef"
+import type { UserOperation } from "@distri/store/command/Command"
+import * as Base from "@distri/store/state/Base"
+import type { State } from "@distri/store/state/State"
+import * as Tree from "@distri/store/tree/Tree"
+import * as Hold from "@distri/store/unstable/apply/hold"
+import { LogIndex } from "@distri/store/value/LogIndex"
+import { redirectUnavailable, serveRead } from "../database/node/internal/redirect.ts"
+import * as Snapshots from "../database/node/internal/snapshots.ts"
+import { RawDatabase } from "../database/node/RawDatabase.ts"
+import { ReadError, WriteError } from "../database/protocol/DatabaseError.ts"
+import { LogMember } from "../log/LogMember.ts"
+import { ReplicatedLog, Unavailable } from "../log/ReplicatedLog.ts"
+import { NodeTable } from "../nodes/NodeTable.ts"
+import { timeLeft } from "../rpc/RequestContext.ts"
+import * as Service from "../rpc/Service.ts"
+import type { NodeId, UpdateInfo } from "../rpc/UpdateInfo.ts"
+import { requireCloudKey } from "./AccessServices.ts"
+import { audit } from "./audit.ts"
+import type { CloudNodeOptions } from "./CloudNode.ts"
+import { isRunning } from "./internal/otherNodes.ts"
+import { isSchedule } from "./internal/storage/options.ts"
+
+/** The document of the hold. A stored format. */
+export const Move = Schema.Struct({
+  /** Of one run of the command. It becomes the log id of the copy. */
+  id: Schema.String,
+  /** Identifies the server, the database and the schema, by whichever address they are reached. */
+  destination: Schema.String,
+  /** Names the destination in messages. It has no password. */
+  title: Schema.String,
+  isSealed: Schema.Boolean
+})
+export type Move = typeof Move.Type
+
+const Totals = Schema.Struct({
+  documents: Schema.Number,
+  documentBytes: Schema.Number,
+  entries: Schema.Number,
+  entryBytes: Schema.Number
+})
+
+/** Offering it is the message: the node obeys a hold. Reports may omit the other services. */
+export class ObeysHold extends Service.make("distri/ObeysHold", { repeat: "read", always: true }) {}
+
+export const obeysHold = ({ services }: UpdateInfo): boolean =>
+  services.some(({ name }) => name === ObeysHold._tag)
+
+/** Linearizable. */
+export class GetMove extends Service.make("distri/GetMove", {
+  success: Schema.Struct({
+    version: LogIndex,
+    held: Schema.optionalKey(Schema.Struct({ ...Move.fields, rev: LogIndex })),
+    isOnPostgres: Schema.Boolean,
+    /** The members and running nodes that are not known to obey a hold. */
+    outdated: Schema.Array(Schema.String),
+    /** Of all collections, and of their indexes. */
+    totals: Totals,
+    maxScanned: Schema.optionalKey(Schema.Number),
+    /** The options of this node that PostgreSQL refuses or ignores, each as a sentence. */
+    optionIssues: Schema.Array(Schema.String)
+  }),
+  error: ReadError,
+  callers: requireCloudKey,
+  always: true,
+  repeat: "read"
+}) {}
+
+/** Replaces the hold of revision `ifRev`, or creates one. Without `move`, ends it. Returns the new revision. */
+export class SetMove extends Service.make("distri/SetMove", {
+  payload: Schema.Struct({
+    key: Schema.String,
+    ifRev: Schema.optional(LogIndex),
+    move: Schema.optional(Move)
+  }),
+  success: LogIndex,
+  error: WriteError,
+  callers: requireCloudKey,
+  always: true,
+  // `key` makes a retry safe.
+  repeat: "pure"
+}) {}
+
+/** Like `TakeBackup`, but the result lacks the hold, so the copy accepts writes. */
+export class TakeMoveCopy extends Service.make("distri/TakeMoveCopy", {
+  success: Schema.Uint8Array,
+  error: Unavailable,
+  stream: true,
+  callers: requireCloudKey,
+  access: "database",
+  repeat: "read",
+  concurrency: 2
+}) {}
+
+export class MoveServices extends RpcGroup.make(GetMove, SetMove, TakeMoveCopy) {}
+
+export const layer = (self: NodeId, options: CloudNodeOptions) =>
+  MoveServices.add(ObeysHold).toLayer(
+    Effect.gen(function* () {
+      const { documents, host } = yield* RawDatabase
+      const { info } = yield* ReplicatedLog
+      const outdated = findOutdated(self, yield* LogMember, yield* NodeTable)
+      const { maxScanned } = options.databaseLimits ?? {}
+      return {
+        "distri/ObeysHold": () => Effect.void,
+        "distri/GetMove": Effect.fnUntraced(function* () {
+          const state = yield* serveRead(host!.stateFor)
+          const found = yield* host!.run(() => readHold(state))
+          return {
+            version: state.index,
+            ...(found && { held: { ...(found.document as unknown as Move), rev: found.rev } }),
+            isOnPostgres: host!.isExternal,
+            outdated: yield* outdated,
+            totals: totalsOf(state),
+            ...(maxScanned !== undefined && { maxScanned }),
+            optionIssues: optionIssuesOf(options)
+          }
+        }),
+        "distri/SetMove": Effect.fnUntraced(
+          function* ({ ifRev, key, move }) {
+            const writeOptions = { idempotencyKey: `move/${key}`, timeout: yield* timeLeft }
+            const { version } = yield* documents.execute(toOperation(ifRev, move), writeOptions)
+            if (move === undefined) yield* audit("cancels the move, so writes continue")
+            else if (!move.isSealed) yield* audit(`holds all writes for a move to ${move.title}`)
+            return version
+          },
+          Effect.tapErrorTag("Unavailable", redirectUnavailable)
+        ),
+        "distri/TakeMoveCopy": () =>
+          Stream.unwrap(
+            Effect.map(host!.stateFor({}), (state) =>
+              Snapshots.encode(Hold.without(state), info.cluster)
+            )
+          )
+      }
+    })
+  )
+
+/** Unlike `Hold.find`, this also works on an engine, where a backup of a held cloud may have been restored. */
+const readHold = ({ collections }: State) => {
+  const found = Tree.get(collections, Hold.collection)
+  return found && Base.get(found, Hold.id)
+}
+
+const toOperation = (ifRev: LogIndex | undefined, move: Move | undefined): UserOperation => {
+  const { collection, id } = Hold
+  const condition = ifRev === undefined ? {} : { ifRev }
+  if (move === undefined) {
+    const remove = { _tag: "DeleteDocument", collection, id, ...condition } as const
+    return { _tag: "Batch", operations: [remove, { _tag: "DeleteCollection", collection }] }
+  }
+  const write = { _tag: "UpdateDocument", collection, id, set: move, ...condition } as const
+  if (ifRev !== undefined) return write
+  // A full database refuses `AddDocument`, but not an upsert.
+  const operations = [
+    { _tag: "CreateCollection", collection },
+    { ...write, upsert: true }
+  ] as const
+  return { _tag: "Batch", operations }
+}
+
+/** A member counts even while it is down, because it may return and lead. */
+const findOutdated = (self: NodeId, member: LogMember["Service"], table: NodeTable["Service"]) =>
+  Effect.map(member.status, ({ learners, voters }) => {
+    const views = SubscriptionRef.getUnsafe(table.nodes)
+    const running = [...views.values()].filter(isRunning).map(({ info }) => info.node)
+    return [...new Set([...voters, ...learners, ...running])].filter((node) => {
+      const view = views.get(node as NodeId)
+      return node !== self && !(view && obeysHold(view.info))
+    })
+  })
+
+const totalsOf = (state: State): typeof Totals.Type => {
+  const indexes = Array.from(Tree.entries(state.collections), ([, each]) => each.indexes).flat()
+  const entryBytes = indexes.reduce((sum, { bytes }) => sum + bytes, 0)
+  const entries = indexes.reduce((sum, index) => sum + Base.entryCount(index), 0)
+  return {
+    documents: state.documents,
+    documentBytes: state.bytes - entryBytes,
+    entries,
+    entryBytes
+  }
+}
+
+const optionIssuesOf = ({ backup, databaseLimits, language = 3, log }: CloudNodeOptions) =>
+  [
+    log !== undefined && "log is refused; remove it",
+    language < 3 && "language below 3 is refused; remove it",
+    databaseLimits?.maxResultBytes !== undefined &&
+      "databaseLimits.maxResultBytes is refused; remove it",
+    (databaseLimits?.maxDocuments ?? databaseLimits?.maxBytes) !== undefined &&
+      "databaseLimits still limits the size of the database; remove maxDocuments and maxBytes",
+    isSchedule(backup) &&
+      backup.continuous === true &&
+      "backup.continuous has no effect; archive PostgreSQL's write-ahead log instead"
+  ].filter((issue) => issue !== false)
