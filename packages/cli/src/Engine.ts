@@ -14,6 +14,7 @@ import * as BackupSource from "./backupSource.ts"
 import { clientLayer, hasReplied, discoverStats, discoverViews } from "./Connection.ts"
 import * as Files from "./Files.ts"
 import { countFlag, optionalFlag, textFlag } from "./Flags.ts"
+import { move } from "./move/command.ts"
 import { describe, formatBytes, noteIgnored, report } from "./Output.ts"
 import { UserError, failCommand } from "./Program.ts"
 import * as Progress from "./Progress.ts"
@@ -219,7 +220,8 @@ const copy = Command.make(
 export const engine = Command.make("engine").pipe(
   describe(
     "Moves a cloud between the embedded log, NATS JetStream and PostgreSQL",
+    "distri engine move --dry-run",
     "distri engine copy --help"
   ),
-  Command.withSubcommands([copy])
+  Command.withSubcommands([move, copy])
 )

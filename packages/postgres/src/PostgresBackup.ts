@@ -5,27 +5,9 @@ import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import { take as takeFrom } from "./internal/backup.ts"
 import * as Restore from "./internal/restore.ts"
-import type { Send } from "./internal/server.ts"
-import * as Connection from "./internal/server/connection.ts"
-import * as Connector from "./internal/server/connector.ts"
-import { type Failure, ServerUnavailable } from "./internal/server/failure.ts"
-import * as Options from "./internal/server/options.ts"
 import * as Schema from "./internal/server/schema.ts"
+import { connect } from "./internal/server/single.ts"
 import { PostgresError, type PostgresOptions } from "./PostgresOptions.ts"
-
-/** One connection, which has passed the checks of a node's. Closing it rolls back. */
-const connect = Effect.fnUntraced(function* (options: PostgresOptions) {
-  const config = yield* Options.resolve(options)
-  const { connect, title } = Connector.make(config)
-  const toError = ({ issue }: Failure) => new PostgresError({ issue: `${title()}: ${issue}` })
-  const connection = yield* Effect.mapError(connect, toError)
-  const send: Send = (statements) =>
-    Effect.mapError(
-      Connection.send(connection, statements),
-      (failure) => new ServerUnavailable(title(), failure)
-    )
-  return { connection, name: config.name, send, toError }
-})
 
 /**
  * Streams a backup with every write that was acknowledged before the call.
@@ -65,5 +47,7 @@ export const restore = Effect.fnUntraced(function* <E, R>(
 ): Effect.fn.Return<Backup.Summary, PostgresError | Backup.BackupError | E, R | Scope.Scope> {
   const { connection, name, send, toError } = yield* connect(options)
   yield* Effect.mapError(Schema.beginCopy(connection, name), toError)
-  return yield* Restore.run(send, name, bytes, { onVerified, source })
+  const backup = yield* Restore.fill(send, name, bytes, { onVerified, source })
+  yield* Restore.commit(send, name)
+  return backup
 }, Effect.scoped)

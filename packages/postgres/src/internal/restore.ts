@@ -35,7 +35,8 @@ interface Options {
   readonly onVerified: (bytes: number) => Effect.Effect<void>
 }
 
-export const run = Effect.fnUntraced(function* <E, R>(
+/** Leaves the transaction open, for `commit`. */
+export const fill = Effect.fnUntraced(function* <E, R>(
   send: Send,
   name: string,
   bytes: Stream.Stream<Uint8Array, E, R>,
@@ -81,13 +82,15 @@ export const run = Effect.fnUntraced(function* <E, R>(
         })
     })
   )
-  yield* Effect.mapError(
-    send([{ sql: `drop table ${schema}.${copyMark}` }, { sql: "commit" }]),
+  return Backup.summaryOf(backup)
+})
+
+export const commit = (send: Send, name: string) =>
+  Effect.mapError(
+    Effect.asVoid(send([{ sql: `drop table "${name}".${copyMark}` }, { sql: "commit" }])),
     ({ message }) =>
       new PostgresError({ issue: `${message}; copy again, which is refused if this copy is whole` })
   )
-  return Backup.summaryOf(backup)
-})
 
 function* split(bytes: Uint8Array) {
   for (let at = 0; at < bytes.length; at += pieceBytes) yield bytes.subarray(at, at + pieceBytes)

@@ -80,15 +80,21 @@ const fillIfEmpty = Effect.fnUntraced(function* (
 /** The only table of a schema from the start of a copy until its commit. */
 export const copyMark = "unfinished_copy"
 
+/** Fails if the schema has other tables than the mark of a copy. */
+export const requireEmpty = (connection: Connection, name: string) =>
+  Effect.flatMap(find(connection, name), ({ tables }) =>
+    tables.every((table) => table.name === copyMark)
+      ? Effect.void
+      : refused(
+          `the schema ${name} already has tables, so nothing was copied; name another one with ?schema=NAME, or if nothing in it is needed, run "drop schema ${name} cascade"`
+        )
+  )
+
 /** Marks a new or empty schema, and begins the transaction of the one copy that may fill it (PG23). */
 export const beginCopy = Effect.fnUntraced(function* (connection: Connection, name: string) {
   const mark = `"${name}".${copyMark}`
   yield* fillIfEmpty(connection, name, [{ sql: `create table ${mark} ()` }])
-  const { tables } = yield* find(connection, name)
-  if (tables.some((table) => table.name !== copyMark))
-    return yield* refused(
-      `the schema ${name} already has tables, so nothing was copied; name another one with ?schema=NAME, or if nothing in it is needed, run "drop schema ${name} cascade"`
-    )
+  yield* requireEmpty(connection, name)
   // The wait is for the server to notice that an interrupted copy has gone.
   const lock = [
     "begin isolation level read committed",
@@ -116,7 +122,7 @@ export const check = Effect.fnUntraced(function* (
     )
   if (tables.some((table) => table.name === copyMark))
     return yield* refused(
-      `a copy into the schema ${name} is running, or has not succeeded; wait for its end, or run "distri engine copy" again. To start with an empty database instead, run "drop table ${name}.${copyMark}"`
+      `a copy into the schema ${name} is running, or has not succeeded; wait for its end, or run "distri engine copy" again, or "distri engine move" if that began it. To start with an empty database instead, run "drop table ${name}.${copyMark}"`
     )
   const foreign = refused(
     `the schema ${name} has tables that are not Distri's, such as ${tables[0]!.name}; name a new or empty one with the option schema`
