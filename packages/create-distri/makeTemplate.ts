@@ -26,6 +26,8 @@ const manifest = () => {
     dependencies: {
       // The program does not import it, but a node loads it if `DISTRI_STORAGE` names a bucket.
       "@aws-sdk/client-s3": catalog["@aws-sdk/client-s3"],
+      // Likewise if `DISTRI_ENGINE` is set.
+      "@effect/sql-pg": catalog["@effect/sql-pg"],
       ...fromCatalog(example.dependencies),
       distri: `file:vendor/distri-${distri.version}.tgz`
     },

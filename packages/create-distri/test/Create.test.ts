@@ -21,6 +21,7 @@ it(
       "Dockerfile",
       "compose.yaml",
       "compose.single.yaml",
+      "compose.postgres.yaml",
       "app.test.ts"
     ])
     const { dependencies, devDependencies, name } = JSON.parse(read("package.json"))
@@ -33,6 +34,7 @@ it(
       "vite.config.js"
     ])
     assert.property(dependencies, "@aws-sdk/client-s3", "kubernetes.yaml needs a bucket")
+    assert.strictEqual(dependencies["@effect/sql-pg"], dependencies.effect, "for DISTRI_ENGINE")
     assert.include(read("app.service"), "WorkingDirectory=/opt/my-cafe")
     assert.includeMembers(read("app.service").split("\n"), ["KillMode=mixed", "OOMPolicy=continue"])
     assert.match(dependencies.effect, /^[\d.]+$/, "Distri uses unstable modules of Effect")

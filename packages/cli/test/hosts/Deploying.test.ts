@@ -6,6 +6,7 @@ import * as Effect from "effect/Effect"
 import { execFileSync } from "node:child_process"
 import * as fs from "node:fs"
 import * as path from "node:path"
+import { parse } from "yaml"
 import * as Hosts from "../../../harness/Hosts.ts"
 import { credentials, minioCommand, missingMinio } from "../../../harness/minio.ts"
 import { skipOrFail } from "../../../harness/missingProgram.ts"
@@ -43,6 +44,17 @@ it("[DP7] every deployment runs in production, with a data folder", () => {
       assert.include(variables, { NODE_ENV: "production", DISTRI_STORAGE: "s3://shop" })
       assert.containsAllKeys(variables, ["DISTRI_DATA", "DISTRI_KEY"])
     }
+})
+
+it("[PG107] compose.postgres.yaml gives its node the server's URL, and no data folder", () => {
+  const text = Deployments.templateFile("compose.postgres.yaml")
+  const { app, postgres } = parse(text).services
+  const { POSTGRES_PASSWORD, POSTGRES_USER } = postgres.environment
+  const url = `postgres://${POSTGRES_USER}:${POSTGRES_PASSWORD}@postgres/${POSTGRES_USER}`
+  assert.strictEqual(app.environment.DISTRI_ENGINE, url)
+  assert.notProperty(app.environment, "DISTRI_DATA")
+  const guide = Deployments.templateFile("DEPLOYING.md")
+  assert.include(guide, `engine move --to ${url.replace(POSTGRES_PASSWORD, "$password")} `)
 })
 
 it("[DP8] three containers do not inherit the name or the address of a single machine", () => {
