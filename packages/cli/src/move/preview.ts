@@ -48,7 +48,7 @@ export const preview = Effect.fnUntraced(function* (status: Status) {
     .map(({ documents, name }) => ({ name, documents }))
   const bytes = expectedBytes(totals)
   const text = [
-    `${plural(totals.documents, "document")} and their indexes need about ${formatBytes(bytes)} in PostgreSQL, plus the history of changes and the write-ahead log`,
+    `expected size: about ${formatBytes(bytes)} for ${plural(totals.documents, "document")} (including Distri's own) with indexes, plus the history of changes and the write-ahead log`,
     ...section(
       "searches without a suitable index",
       scans.map(

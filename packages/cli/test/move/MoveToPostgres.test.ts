@@ -1,6 +1,6 @@
 /** `distri engine move` with a PostgreSQL server. */
 // @module-tag long
-import { Client, Storage, StorageStats } from "@distri/core"
+import { Client, Collection, Storage, StorageStats } from "@distri/core"
 import { MemoryBucket } from "@distri/core/storage/MemoryBucket"
 import { PostgresEngine } from "@distri/postgres"
 import * as Move from "@distri/postgres/unstable/internal/move"
@@ -8,6 +8,7 @@ import { assert } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Schedule from "effect/Schedule"
+import * as Schema from "effect/Schema"
 import * as Cloud from "../../../harness/cloud.ts"
 import * as FreePorts from "../../../harness/FreePorts.ts"
 import { withSharedServer } from "../../../harness/postgres/sharedServer.ts"
@@ -88,7 +89,8 @@ test("[PG105] a finished move is cancelled once its schema is dropped", function
   yield* postgres.sql("create role plain login")
   yield* postgres.sql("grant create on database postgres to plain")
   const command = `engine move --to postgres://plain@${postgres.address}/postgres?schema=finished`
-  const node = yield* startNode()
+  const Users = Collection.make("users", { document: Schema.Struct({ _id: Schema.String }) })
+  const node = yield* startNode({ collections: [Users] })
   yield* node.succeed('db add users {"_id":"before"}')
   assert.include(yield* node.text(command), "moved and verified 1 document in 1 collection")
   assert.include(yield* node.text(command), "has finished")

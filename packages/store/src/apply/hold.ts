@@ -31,9 +31,12 @@ export const find = ({ collections }: State) => {
   return found && Tree.get(found.documents, id)
 }
 
+export const isHeld = ({ collections }: State): boolean =>
+  Tree.get(collections, collection) !== undefined
+
 /** Whether a node must not append the operation. */
 export const holds = (state: State, operation: Operation): boolean =>
-  Tree.get(state.collections, collection) !== undefined && !isExempt(state, operation)
+  isHeld(state) && !isExempt(state, operation)
 
 /** Whether `apply` refuses the operation. */
 export const seals = (state: State, operation: Operation): boolean =>

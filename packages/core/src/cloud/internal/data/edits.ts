@@ -5,12 +5,14 @@ import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import { InvalidCommand } from "@distri/store/command/Refusal"
 import type { Written } from "@distri/store/command/Result"
+import * as Hold from "@distri/store/unstable/apply/hold"
 import * as Base64 from "@distri/store/value/Base64"
 import { isObject } from "@distri/store/value/Compare"
 import * as Packed from "@distri/store/value/Packed"
 import type { Fields } from "@distri/store/value/Value"
 import type * as Collection from "../../../database/collection/Collection.ts"
 import type { Database } from "../../../database/node/Database.ts"
+import { heldError } from "../../../database/node/internal/limits.ts"
 import { DbRead } from "../../../functions/DbRead.ts"
 import * as LocalMutations from "../../../functions/node/LocalMutations.ts"
 import * as LocalQueries from "../../../functions/node/LocalQueries.ts"
@@ -71,6 +73,8 @@ export const layer = (collections: ReadonlyArray<Collection.Any>) =>
             const edit = yield* decodeEdit(operation)
             const definition = byName.get(edit.collection)
             if (definition === undefined) return null
+            // After a run, the refusal could only be reported as an unknown outcome.
+            if (Hold.isHeld(database.host!.current())) return yield* heldError()
             const { hash, ...counts } = yield* commit(yield* mutations, definition, edit)
             yield* audit(describeEdit(edit, counts.id))
             const version = yield* versionOf(database, edit.collection, counts.id, hash)
