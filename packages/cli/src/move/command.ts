@@ -67,9 +67,10 @@ export const move = Command.make(
     function* ({ cancel, dryRun, force, to }) {
       if (force && !cancel) return yield* failCommand("--force needs --cancel")
       if (dryRun && cancel) return yield* failCommand("give either --dry-run or --cancel")
-      const reports = (yield* discoverViews).map(({ info }) => info)
-      if (!reports.some(obeysHold))
-        return yield* failCommand(Steps.outdatedIssue(reports.map(({ node }) => node)))
+      if (!(yield* discoverViews).some(({ info }) => obeysHold(info)))
+        return yield* failCommand(
+          "no node offers a move; upgrade the nodes that run release 0.5.0 or earlier, and set DISTRI_KEY to the cloud key"
+        )
       if (dryRun && to !== undefined) yield* (yield* open(to)).requireEmpty
       if (dryRun) return yield* preview(yield* Steps.status)
       if (!cancel) return yield* moveTo(to)

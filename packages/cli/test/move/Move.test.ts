@@ -4,7 +4,7 @@ import { Extension } from "@distri/core/cloud/Extension"
 import { Execute } from "@distri/core/database/protocol/DocumentServices"
 import { NodeTable, type NodeView } from "@distri/core/nodes/NodeTable"
 import { NodeId, UpdateInfo } from "@distri/core/rpc/UpdateInfo"
-import { GetMove, ObeysHold, SetMove, TakeMoveCopy } from "@distri/core/unstable/cloud/MoveServices"
+import { GetMove, SetMove, TakeMoveCopy } from "@distri/core/unstable/cloud/MoveServices"
 import { assert } from "@effect/vitest"
 import * as Array from "effect/Array"
 import * as Clock from "effect/Clock"
@@ -168,7 +168,7 @@ simulated("[PG102] a node of an earlier release prevents a move, and cancels a r
     const withClient = Effect.provideService(Client, yield* startClient([7401]))
     const join = Effect.suspend(() => {
       const [{ info }] = [...SubscriptionRef.getUnsafe(table.nodes).values()] as [NodeView]
-      const services = info.services.filter(({ name }) => name !== ObeysHold._tag)
+      const services = info.services.filter(({ name }) => name !== GetMove._tag)
       const old = { node: NodeId.make("old"), address: address(7402), services }
       const report = (seq: number) =>
         Effect.delay(table.report(new UpdateInfo({ ...info, ...old, seq })), 100)

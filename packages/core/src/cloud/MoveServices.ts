@@ -50,11 +50,9 @@ const Totals = Schema.Struct({
   entryBytes: Schema.Number
 })
 
-/** Offering it is the message: the node obeys a hold. Reports may omit the other services. */
-export class ObeysHold extends Service.make("distri/ObeysHold", { repeat: "read", always: true }) {}
-
+/** A node that offers these services obeys a hold. */
 export const obeysHold = ({ services }: UpdateInfo): boolean =>
-  services.some(({ name }) => name === ObeysHold._tag)
+  services.some(({ name }) => name === GetMove._tag)
 
 /** Linearizable. */
 export class GetMove extends Service.make("distri/GetMove", {
@@ -105,14 +103,13 @@ export class TakeMoveCopy extends Service.make("distri/TakeMoveCopy", {
 export class MoveServices extends RpcGroup.make(GetMove, SetMove, TakeMoveCopy) {}
 
 export const layer = (self: NodeId, options: CloudNodeOptions) =>
-  MoveServices.add(ObeysHold).toLayer(
+  MoveServices.toLayer(
     Effect.gen(function* () {
       const { documents, host } = yield* RawDatabase
       const { info } = yield* ReplicatedLog
       const outdated = findOutdated(self, yield* LogMember, yield* NodeTable)
       const { maxScanned } = options.databaseLimits ?? {}
       return {
-        "distri/ObeysHold": () => Effect.void,
         "distri/GetMove": Effect.fnUntraced(function* () {
           const state = yield* serveRead(host!.stateFor)
           const found = yield* host!.run(() => readHold(state))

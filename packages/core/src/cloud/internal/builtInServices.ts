@@ -10,7 +10,7 @@ import { ConsumerServices } from "../ConsumerServices.ts"
 import { Diagnosis } from "../Diagnosis.ts"
 import { EngineStats } from "../EngineStats.ts"
 import { ListFailures } from "../FailureService.ts"
-import { MoveServices, ObeysHold } from "../MoveServices.ts"
+import { MoveServices } from "../MoveServices.ts"
 import { NodeRequest } from "../NodeRequests.ts"
 import { DashboardStats, DetailedStats, PublicServices } from "../PublicServices.ts"
 import { ReplicaStats } from "../ReplicaStats.ts"
@@ -27,7 +27,6 @@ const statusServices = PublicServices.add(
   IndexStats,
   ReplicaStats,
   MissingIndexes,
-  ObeysHold,
   NodeList.ListNodes
 )
 
