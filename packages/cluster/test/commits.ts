@@ -11,7 +11,11 @@ export const intercept = (send: (commit: Commit, text: string) => Commit) =>
     const { commit } = host!
     const intercepted = (given: Parameters<typeof commit>[0]) =>
       send(commit(given), JSON.stringify(given.operation))
-    Object.assign(host!, { commit: intercepted, takeSlot: () => undefined })
+    Object.assign(host!, {
+      commit: intercepted,
+      takeSlot: () => undefined,
+      externalSlots: undefined
+    })
   })
 
 export const noReply = Effect.fail(new Ambiguous({ id: "lost" }))

@@ -5,11 +5,12 @@
  * whose collections have a base (`@distri/store/state/Base`). These states have no sessions and no keys, and their
  * language is at least 3.
  */
+import type { Applied } from "@distri/store/apply/apply"
 import type { LargeSearch } from "@distri/store/apply/Draft"
-import type { Command } from "@distri/store/command/Command"
+import type { Command, Mutation } from "@distri/store/command/Command"
 import type { Result } from "@distri/store/command/Result"
 import type { State } from "@distri/store/state/State"
-import type { LogIndex } from "@distri/store/value/LogIndex"
+import type { LogIndex, LogTime } from "@distri/store/value/LogIndex"
 import type { Change, Dropped } from "@distri/store/watch/Change"
 import type { WatchPosition } from "@distri/store/watch/WatchPosition"
 import type { Work } from "@distri/store/Work"
@@ -59,6 +60,36 @@ export interface ReadMemory {
   readonly isShort: () => boolean
 }
 
+/** The next place in an engine's serial order. It is lost once another entry has taken that place. @category models */
+export interface ExternalSlot {
+  /** Includes the uncommitted entries before the slot, and only their keys. */
+  readonly before: State
+  readonly time: LogTime
+  /** Returns an `Exit` unless it has to load. It may guess that a new id or unique key is free. */
+  readonly run: Run
+  readonly isLost: () => boolean
+  /**
+   * Adds the entry to the next commit, or returns undefined. That commit fails if a guess was wrong, or if one of the
+   * `mutations` already has an outcome. The effect returns whether the commit is known to have succeeded.
+   */
+  readonly append: (
+    mutations: ReadonlyArray<Mutation>,
+    applied: Applied
+  ) => Effect.Effect<boolean> | undefined
+  /** Whether `before` has committed, and all guesses were right. */
+  readonly confirm: () => Effect.Effect<boolean>
+}
+
+/** @category models */
+export interface SerialOrder {
+  /** Waits for the commit in progress. The caller must use the slot before it pauses, or another may take it. */
+  readonly awaitSlot: Effect.Effect<ExternalSlot | undefined>
+  /** False if `awaitSlot` would return undefined at once. */
+  readonly isOpen: () => boolean
+  /** The changes of the entries that have not committed. */
+  readonly uncommittedChanges: () => ReadonlyArray<Change | Dropped>
+}
+
 /** @category models */
 export interface ExternalDocuments {
   /** The collections that the states hold whole, without a base. */
@@ -80,6 +111,8 @@ export interface ExternalDocuments {
   readonly cacheDecoded: (data: Uint8Array, command: Command) => void
   readonly run: Run
   readonly memory?: ReadMemory
+  /** Present if the node can commit entries that it has applied itself. */
+  readonly serial?: SerialOrder
   /**
    * Begins to load what `likely` asks for first, so that this can share a round trip with a barrier. The result is
    * for one computation, on the same state or a later one.

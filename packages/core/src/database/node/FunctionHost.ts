@@ -15,6 +15,7 @@ import type { WriteError } from "../protocol/DatabaseError.ts"
 import type { GroupAt } from "./internal/aggregations.ts"
 import type { CascadeGate } from "./internal/cascadeGate.ts"
 import type { Censuses } from "./internal/censuses.ts"
+import type { ExternalSlots } from "./internal/externalSlots.ts"
 import type { References } from "./internal/references.ts"
 import type { Gate } from "../caller/Gate.ts"
 import type { PacedReads } from "./internal/pacedReads.ts"
@@ -62,12 +63,12 @@ export interface FunctionHost {
   readonly pace: PacedReads["run"]
   /**
    * For work that may read documents. It may begin in this call. Only an engine that keeps them lets it fail.
-   * See `Timeshare.mayRead` for `hasSlot`.
+   * `slot` is that of an engine, or else as `hasSlot` of `Timeshare.mayRead`.
    */
   readonly run: <A>(
     begin: () => Work<A>,
     task?: Task,
-    hasSlot?: boolean
+    slot?: boolean | Slot["external"]
   ) => Effect.Effect<A, Unavailable | Overloaded>
   readonly timeshare: Timeshare
   /** How many subscriptions to live queries each party holds on this node. */
@@ -85,6 +86,8 @@ export interface FunctionHost {
   readonly onUse: MissingIndexes["onUse"]
   /** Takes the next place in the leader's serial order. If that is impossible, a transaction has to `commit`. */
   readonly takeSlot: () => Slot | undefined
+  /** Replaces `takeSlot` with an engine, which has no slots while it writes a commit. */
+  readonly externalSlots?: ExternalSlots | undefined
   /** The changes that a slot's draft may have, and that `current` lacks. */
   readonly uncommittedChanges: () => ReadonlyArray<Change | Dropped>
   readonly commit: (commit: Commit) => Effect.Effect<Written, WriteError>

@@ -32,13 +32,17 @@ export class Meter {
   /** Present if an engine loads the documents. */
   holding: Holding | undefined
 
-  readonly #host: Pick<FunctionHost, "warn">
+  /** The time during which a read has waited. Undefined if none has. */
+  readingMs: number | undefined
+
+  readonly #host: Pick<FunctionHost, "timeshare" | "warn">
   #pending = 0
+  #readingSinceMs = 0
   #steps = 0
   #heldBytes = 0
 
   constructor(
-    host: Pick<FunctionHost, "warn">,
+    host: Pick<FunctionHost, "timeshare" | "warn">,
     name: string,
     task: Task,
     pageMaxBytes = pageDefaultBytes
@@ -99,10 +103,19 @@ export class Meter {
   track<A>(read: Effect.Effect<A>): Effect.Effect<A> {
     this.#steps += 1
     if (isSuccessExit(read)) return read
-    return Effect.suspend(() => {
-      this.#pending += 1
-      return Effect.onExit(read, () => Effect.sync(() => (this.#pending -= 1)))
+    const { timeshare } = this.#host
+    const end = Effect.sync(() => {
+      if (--this.#pending > 0) return
+      this.readingMs = (this.readingMs ?? 0) + timeshare.nowMs() - this.#readingSinceMs
     })
+    return Effect.suspend(() => {
+      if (this.#pending++ === 0) this.#readingSinceMs = timeshare.nowMs()
+      return Effect.onExit(read, () => end)
+    })
+  }
+
+  get isReading(): boolean {
+    return this.#pending > 0
   }
 
   /** Stays equal only while the run waits for something else than a read. */

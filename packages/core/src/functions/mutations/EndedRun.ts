@@ -46,6 +46,14 @@ export class EndedRun implements Facts {
   get hasPaused() {
     return this.tx.run.hasPaused
   }
+  get wasOvertakenLoading() {
+    const { options, run } = this.tx
+    const hasLoaded = run.meter.readingMs !== undefined
+    return hasLoaded && options.external?.isLost() === true && !run.pausesItself
+  }
+  get loadingRuns() {
+    return this.#call.retries.loadingRuns
+  }
   get wasStopped() {
     return this.tx.stoppedAt !== undefined
   }

@@ -38,8 +38,10 @@ export class RetryState {
   mayShare = true
   /** Whether a serial round could not be appended. */
   hasLeftSerial = false
-  /** Whether the writes that a serial round has seen or made have failed to commit. */
-  hasLostSlot = false
+  /** How often the writes that a serial round has seen or made have failed to commit. */
+  lostSlots = 0
+  /** The number of runs that have only loaded documents for the next, since it last left the serial order. */
+  loadingRuns = 0
   /** The time from the first pause of the last run to its end. */
   pausedMs = 0
   losses = noLosses

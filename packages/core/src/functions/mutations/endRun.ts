@@ -26,6 +26,12 @@ export const endSerial = (round: Round, slot: Slot, run: EndedRun): ReplyOrRetry
       return append(round, slot, run) ?? leaveSerial(round, slot, run)
     case "Yield":
       return Effect.andThen(call.node.hotKeys.yieldTo(call.turn, [run.tx]), retry(call, "queued"))
+    case "TakeTurn":
+      call.retries.loadingRuns = 0
+      return retry(call, "queued", call.node.hotKeys.reservedSearches(run.tx))
+    case "RunFromCache":
+      call.retries.loadingRuns += 1
+      return retry(call, "loaded")
     case "LeaveSerial":
       return leaveSerial(round, slot, run)
   }
@@ -95,6 +101,8 @@ const append = (round: Round, slot: Slot, run: EndedRun): ReplyOrRetry | undefin
 /** The run may have seen uncommitted writes, so nothing may follow from it before they have committed (FN61). */
 const leaveSerial = (round: Round, slot: Slot, run: EndedRun): ReplyOrRetry => {
   round.call.retries.hasLeftSerial = true
+  // If it gets a turn, what it then loads will last until its next run.
+  round.call.retries.loadingRuns = 0
   return Effect.flatMap(slot.awaitCommitted(), (isCommitted) =>
     isCommitted ? endOptimistic(round, slot.before, run) : afterLostSlot(round.call)
   )
@@ -120,8 +128,8 @@ const noteOutcome = ({ ending, hasPages, tx }: EndedRun): void => {
 /** A former leader may be cut off. Its caller decides where, and whether, the handler runs again (WF14). */
 const afterLostSlot = (call: Call): ReplyOrRetry => {
   const { node, retries } = call
-  retries.hasLostSlot = true
-  return node.host.isFollower!()
+  retries.lostSlots += 1
+  return node.host.isFollower?.()
     ? redirect("this node stepped down as leader", { started: retries.mayCommitLate })
     : retry(call, "stale")
 }

@@ -28,3 +28,7 @@ export const next = (state: State, position: Position): ReadonlyArray<Mutation> 
     ? [{ key, seq, fingerprint: 0, ...toCommit(), outcome: "" }]
     : undefined
 }
+
+/** Whether `state` shows a fence of this position, or of a later one. */
+export const isUsed = (state: State, position: Position): boolean =>
+  next(state, position)?.[0]!.seq !== position.seq * attemptsMax

@@ -60,6 +60,12 @@ export const make = Effect.fnUntraced(function* (
     isHot,
     markHot,
     readBy: ({ reads }: Transaction) => reads.map(keyOfRead).filter(isHot),
+    /** The keys of the searches of `tx` for which a transaction has a turn. */
+    reservedSearches: ({ readLog }: Transaction) =>
+      readLog.queries
+        .filter(({ filter }) => typeof filter["_id"] !== "string")
+        .map(keyOfRead)
+        .filter((key) => host.isReserved(() => [key])),
     writtenBy: (tx: Transaction) => writtenKeys(tx).filter(isHot),
     /** A node that is not the leader knows only some reservations, so a write of a hot key asks the queue (FN4). */
     beforeWrites: (turn: Turn, tx: Transaction) =>

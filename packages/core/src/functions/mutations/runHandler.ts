@@ -8,7 +8,7 @@ import type { Call } from "./call.ts"
 import { EndedRun } from "./EndedRun.ts"
 import * as Outcomes from "./outcomes.ts"
 
-interface RunOptions extends Pick<Options, "hasSlot" | "stopAt"> {
+interface RunOptions extends Pick<Options, "external" | "hasSlot" | "stopAt"> {
   /** That of the group, if the run belongs to one. */
   readonly turn?: Turn
 }
@@ -16,7 +16,7 @@ interface RunOptions extends Pick<Options, "hasSlot" | "stopAt"> {
 export const runHandler = (
   call: Call,
   draft: Draft,
-  { hasSlot = false, stopAt, turn = call.turn }: RunOptions
+  { external, hasSlot = false, stopAt, turn = call.turn }: RunOptions
 ): Effect.Effect<EndedRun> => {
   const { host, pausing, random } = call.node
   let tx: Transaction
@@ -29,7 +29,7 @@ export const runHandler = (
       hasSlot
     },
     (own) => {
-      tx = new Transaction(own, draft, { random, sent: call, hasSlot, stopAt })
+      tx = new Transaction(own, draft, { random, sent: call, hasSlot, external, stopAt })
       return tx.provide(call.handler, call.user.addTo(call.context))
     }
   )

@@ -3,7 +3,8 @@
  * a `Transaction`. `pure/EndPolicy.ts` then decides how it commits, or why it runs again.
  *
  * - A **serial** round runs on the leader, on the state at the end of its log, and joins the next entry. It cannot
- *   conflict. If its handler pauses, the same run continues as an optimistic round.
+ *   conflict. If its handler pauses, the same run continues as an optimistic round. If it pauses only to load
+ *   documents from an engine, it instead runs again, from the cache.
  * - An **optimistic** round may run on a stale replica, because its commit validates its reads (`commit.ts`). A failure
  *   or a defect commits without reads, so it must come from a state that was current during the request.
  *
@@ -14,6 +15,8 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import { dryRun } from "@distri/store/apply/Draft"
 import type { State } from "@distri/store/state/State"
+import type { ExternalSlots } from "../../database/node/internal/externalSlots.ts"
+import type { Slot } from "../../database/node/internal/speculation.ts"
 import { InvalidPayload } from "../../rpc/codec/JsonCodec.ts"
 import { WrappedRpcError } from "../../rpc/Endpoint.ts"
 import { taskIn } from "../../rpc/internal/task.ts"
@@ -72,34 +75,75 @@ const beginRound = (call: Call): ReplyOrRetry => {
   retries.rounds += 1
   // In its turn, even a handler that will pause needs a slot: only that shows the writes that have yet to commit.
   const wantsSlot = turn.isTaken || !(retries.hasLeftSerial || node.pausing.has(service))
-  if (!wantsSlot || retries.hasLostSlot || host.isFollower?.() !== false)
-    return beginOptimistic(call)
+  if (!wantsSlot) return beginOptimistic(call)
+  // An engine's commit also fails for the wrong guess of another call, so a second slot is worth a try.
+  if (retries.lostSlots < 2 && host.externalSlots?.isOpen())
+    return beginExternal(call, host.externalSlots)
+  if (retries.lostSlots > 0 || host.isFollower?.() !== false) return beginOptimistic(call)
   // The fair queue runs the handlers of one tick back to back, which keeps their code in the CPU's caches.
   const queued = host.timeshare.enqueue(taskIn(context), /* mayRest */ retries.rounds === 1)
-  return Effect.flatMap(queued, () => beginSerial(call))
+  return Effect.flatMap(queued, () => beginSerial(call, host.takeSlot()))
 }
 
-const beginSerial = (call: Call): ReplyOrRetry => {
-  const { id, node, position } = call
-  const slot = node.host.takeSlot()
+/** The commit verifies that the call's keys are unused. It would fail for all of its calls, so a doubt is settled first. */
+const beginExternal = (call: Call, slots: ExternalSlots): ReplyOrRetry => {
+  const { context, id, node, position, retries } = call
+  const { timeshare } = node.host
+  const task = taskIn(context)
+  const serial = Effect.flatMap(
+    Effect.andThen(timeshare.enqueue(task, /* mayRest */ retries.rounds === 1), slots.awaitSlot),
+    (slot) =>
+      timeshare.within(
+        task,
+        Effect.suspend(() => beginSerial(call, slot))
+      )
+  )
+  const isNew = retries.rounds === 1 ? id.place.seq !== 0 : !retries.mayCommitLate
+  if (isNew) return serial
+  return Effect.flatMap(recall(call), (known) =>
+    Outcomes.statusOf(known, id)._tag === "Open" && !(position && Fence.isUsed(known, position))
+      ? serial
+      : replayOrRun(call, known)
+  )
+}
+
+const beginSerial = (call: Call, slot: Slot | undefined): ReplyOrRetry => {
+  const { id, position } = call
   // Only committed outcomes and fences may be reported, so the optimistic round deals with those.
   if (slot === undefined || Outcomes.statusOf(slot.draft.state, id)._tag !== "Open")
     return beginOptimistic(call)
   const fence = position ? Fence.next(slot.draft.state, position) : []
   if (fence === undefined) return beginOptimistic(call)
   const round = { call, fence, commit }
-  const running = runHandler(call, slot.draft, { hasSlot: true })
+  const { external } = slot
+  const stopAt = external && stopIfQueued(call)
+  const running = runHandler(call, slot.draft, { hasSlot: true, external, stopAt })
   return Effect.flatMap(running, (run) => endSerial(round, slot, run))
 }
 
+/**
+ * Stops a run at its first load if another call has a turn for one of its searches, such as for the head of a queue.
+ * That call will change the search's result, and with it the documents that this one needs.
+ */
+const stopIfQueued = ({ node, turn }: Call): Options["stopAt"] => {
+  let hasChecked = turn.isTaken
+  return (_, tx) => {
+    if (hasChecked || tx.meter.readingMs === undefined) return false
+    hasChecked = true
+    return node.hotKeys.reservedSearches(tx).length > 0
+  }
+}
+
 const beginOptimistic = (call: Call): ReplyOrRetry => {
-  const { id, node, position, retries } = call
-  const state = node.host.current()
+  const { id, node, retries } = call
   // A generated key is nearly always new, and the commit detects a reused key. So the first round queries no engine.
-  if (retries.rounds === 1 && id.place.seq !== 0) return replayOrRun(call, state)
+  if (retries.rounds === 1 && id.place.seq !== 0) return replayOrRun(call, node.host.current())
+  return Effect.flatMapEager(recall(call), (known) => replayOrRun(call, known))
+}
+
+const recall = ({ id, node: { host }, position, retries }: Call) => {
   const fenceKeys = position ? [Fence.keyOf(position)] : []
-  const recalling = Outcomes.recall(node.host, state, id, retries.mayCommitLate, fenceKeys)
-  return Effect.flatMapEager(recalling, (known) => replayOrRun(call, known))
+  return Outcomes.recall(host, host.current(), id, retries.mayCommitLate, fenceKeys)
 }
 
 /** `known` contains the stored outcomes for the call's keys. */

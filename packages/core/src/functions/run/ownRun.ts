@@ -112,6 +112,9 @@ const reachedByBoth = (own: Run["held"] = new Map(), other: Run["held"] = new Ma
       other.has(site) || [...other].some(([each, use]) => !own.has(each) && use === own.get(site))
   )
 
+/** Enough for a handler's computing, and for a garbage collection. */
+const betweenLoadsMaxMs = 50
+
 const trustedOn = memoize<FunctionHost, Set<string>>(() => new Set())
 
 export class Run {
@@ -121,8 +124,6 @@ export class Run {
   readonly host: FunctionHost
   /** Whether the handler has let other work run before its end. */
   hasPaused = false
-  /** Whether its first pause was the handler's own, and not imposed by time sharing or by Effect's automatic yield. */
-  pausesItself = false
   /** If true, the handler must join its fibers, because their writes could otherwise be lost. */
   mayWrite = false
   /** A deferred constraint on the writes. It runs once the handler has succeeded. */
@@ -132,6 +133,7 @@ export class Run {
   #onHeld: (() => void) | undefined
   #released: Latch.Latch | undefined
   #pausedAtMs = 0
+  #isFirstPauseOwn = false
   #hasEnded = false
   /** The writes of side fibers that have begun and not ended, or that came after the end. */
   #unfinishedWrites = 0
@@ -147,10 +149,19 @@ export class Run {
     return this.hasPaused ? this.host.timeshare.nowMs() - this.#pausedAtMs : 0
   }
 
+  /**
+   * Whether its first pause was the handler's own, and not imposed by time sharing, by Effect's automatic yield, or by
+   * a load from an engine. After such a load, only the time between the reads shows a pause.
+   */
+  get pausesItself(): boolean {
+    if (this.#isFirstPauseOwn) return true
+    return this.host.isExternal && this.pausedMs - (this.meter.readingMs ?? 0) > betweenLoadsMaxMs
+  }
+
   notePause(fiber: AnyFiber): void {
     const hasYielded = fiber.currentOpCount % fiber.getRef(MaxOpsBeforeYield) === 0
     this.hasPaused = true
-    this.pausesItself = this.meter.task.waiting === 0 && !hasYielded
+    this.#isFirstPauseOwn = this.meter.task.waiting === 0 && !this.meter.isReading && !hasYielded
     this.#pausedAtMs = this.host.timeshare.nowMs()
   }
 

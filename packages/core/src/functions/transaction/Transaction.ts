@@ -34,6 +34,7 @@ import { storedDefinition } from "../../database/collection/internal/createColle
 import { suppliedBy } from "../../database/collection/internal/upgrades/supplied.ts"
 import type { FunctionHost } from "../../database/node/FunctionHost.ts"
 import { isSystemCollection } from "../../database/node/internal/systemCollections.ts"
+import type { Slot } from "../../database/node/internal/speculation.ts"
 import { Redirect } from "../../rpc/RequestContext.ts"
 import { Overloaded } from "../../rpc/RpcError.ts"
 import type { Rules } from "../access/rules.ts"
@@ -68,8 +69,10 @@ export interface Options {
   readonly sent?: Sent
   /** Whether the draft is that of a slot in the leader's serial order. */
   readonly hasSlot?: boolean
+  /** Present if that slot is an engine's. */
+  readonly external?: Slot["external"]
   /** Interrupts the handler after the first read for which it returns true. */
-  readonly stopAt?: ((read: Read) => boolean) | undefined
+  readonly stopAt?: ((read: Read, tx: Transaction) => boolean) | undefined
 }
 
 export class Transaction {
@@ -134,6 +137,11 @@ export class Transaction {
   /** Whether it has a slot, which a pause would cost it. */
   get #isSerial(): boolean {
     return this.options.hasSlot === true && !this.run.hasPaused
+  }
+
+  /** With an engine, a hash may need a load, and so cannot be computed later. */
+  get #skipsHash(): boolean {
+    return this.#isSerial && !this.host.isExternal
   }
 
   /** Runs `handler` in `context`, with `db` bound to this transaction. */
@@ -228,7 +236,7 @@ export class Transaction {
     const { draft, host, meter } = this
     const position = this.writes.length
     const action = query.count === true ? "count" : "find"
-    const skipsHash = this.#isSerial && action === "find"
+    const skipsHash = this.#skipsHash && action === "find"
     const search = () =>
       host.observe(action, draft.state, query, () => runRead(draft, query, skipsHash))
     return Effect.flatMapEager(this.runWork(search), (result) => {
@@ -255,7 +263,7 @@ export class Transaction {
     const query = { collection, filter: { _id: id } }
     const { draft } = this
     const position = this.writes.length
-    const skipsHash = this.#isSerial
+    const skipsHash = this.#skipsHash
     const result = Effect.flatMapEager(
       this.runShortWork(collection, () => runRead(draft, query, skipsHash)),
       (read) => this.#record(query, position, read, skipsHash ? draft : undefined)
@@ -289,7 +297,7 @@ export class Transaction {
       meter.check(Limits.reads, readLog.queries.length) ??
       meter.check(Limits.searches, this.#searchCount)
     if (excess) return this.abort(excess)
-    if (!this.options.stopAt?.(query)) return Effect.succeed(result)
+    if (!this.options.stopAt?.(query, this)) return Effect.succeed(result)
     this.stoppedAt ??= query
     // A forked fiber continues, because the handler may wait for it without noticing its interruption.
     return Effect.withFiber((fiber) =>
@@ -319,7 +327,7 @@ export class Transaction {
   }
 
   runWork<A>(begin: () => Work.Work<A>): Effect.Effect<A> {
-    const running = this.host.run(begin, this.meter.task, this.#isSerial)
+    const running = this.host.run(begin, this.meter.task, this.options.external ?? this.#isSerial)
     return this.meter.track(Effect.catchEager(running, (error) => this.abandon(error)))
   }
 

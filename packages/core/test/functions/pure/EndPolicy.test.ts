@@ -9,6 +9,8 @@ import {
 /** A successful run that nothing holds up. */
 const ordinary: Facts = {
   hasPaused: false,
+  wasOvertakenLoading: false,
+  loadingRuns: 0,
   wasStopped: false,
   lacksMemory: false,
   isOverloaded: false,
@@ -33,6 +35,7 @@ const failed = { hasSucceeded: false }
 const abandoned = { ...failed, isRedirected: true }
 const loggedOut = { ...failed, hasSessionEnded: true }
 const tooLarge = { ...failed, isOutcomeTooLarge: true }
+const overtaken = { hasPaused: true, wasOvertakenLoading: true }
 const contended = { readsHotKey: true, writesGroupKey: true, writesReservedKey: true }
 
 const rows: { readonly [P in Path]: ReadonlyArray<readonly [string, Partial<Facts>, Steps[P]]> } = {
@@ -44,7 +47,12 @@ const rows: { readonly [P in Path]: ReadonlyArray<readonly [string, Partial<Fact
     ["a success after a pause", { hasPaused: true }, "Append"],
     ["a write of a reserved key after a pause", { ...contended, hasPaused: true }, "LeaveSerial"],
     ["writes that no serial entry takes", { ...contended, canAppend: false }, "LeaveSerial"],
-    ["a redirect", abandoned, "LeaveSerial"],
+    ["a success that was overtaken while it loaded", overtaken, "RunFromCache"],
+    ["a run that was stopped", { ...overtaken, ...failed, wasStopped: true }, "TakeTurn"],
+    ["a failure that was overtaken", { ...overtaken, ...failed }, "RunFromCache"],
+    ["the second such run", { ...overtaken, loadingRuns: 1 }, "LeaveSerial"],
+    ["such a run that no serial entry takes", { ...overtaken, canAppend: false }, "LeaveSerial"],
+    ["a redirect", { ...abandoned, ...overtaken }, "LeaveSerial"],
     ["an ended session", loggedOut, "LeaveSerial"],
     ["missing defaults", { lacksDefaults: true }, "LeaveSerial"],
     ["an outcome that is too large", tooLarge, "LeaveSerial"]

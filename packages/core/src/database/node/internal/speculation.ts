@@ -25,6 +25,7 @@ import { checkMetadata } from "@distri/store/command/validate"
 import type { State } from "@distri/store/state/State"
 import type { Change, Dropped } from "@distri/store/watch/Change"
 import * as Work from "@distri/store/Work"
+import type { ExternalSlot } from "../../../log/ExternalDocuments.ts"
 import type { LogEntry, Tail, TailPosition } from "../../../log/ReplicatedLog.ts"
 import type { AppliedState } from "./appliedState.ts"
 import { limitError, type Limits } from "./limits.ts"
@@ -42,6 +43,8 @@ export interface Slot {
   readonly append: (commit: SerialCommit) => Effect.Effect<boolean> | undefined
   /** Whether all that `draft` shows has committed. A transaction that was not appended must wait for this. */
   readonly awaitCommitted: () => Effect.Effect<boolean>
+  /** Present if an engine keeps the documents (`externalSlots.ts`). */
+  readonly external?: Pick<ExternalSlot, "isLost" | "run">
 }
 
 export interface SerialCommit {
@@ -188,15 +191,9 @@ export class Speculation {
     return undefined
   }
 
-  #append(open: OpenEntry, { bytes, grows, mutations, writes }: SerialCommit, limits: Limits) {
-    const { builder } = open
-    const operation = { _tag: "CommitMutations", mutations } as const
-    const language = Language.of(operation)
-    const command = { language, sender, operation }
-    if (bytes > entryMaxBytes || language > builder.before.language) return undefined
-    if (limitError(builder.before, command, limits, grows)) return undefined
-    builder.add(mutations, language, writes)
-    open.bytes += bytes
+  #append(open: OpenEntry, commit: SerialCommit, limits: Limits) {
+    if (!tryAdd(open.builder, commit, limits)) return undefined
+    open.bytes += commit.bytes
     open.running = undefined
     return Effect.callback<boolean>((resume) => {
       if (open.isCommitted === undefined) open.waiters.push(resume)
@@ -235,6 +232,17 @@ export class Speculation {
       onFailure: () => false
     })
   }
+}
+
+/** Returns false if the transaction needs an optimistic commit, which reports the cause. */
+export const tryAdd = (builder: SerialEntry, commit: SerialCommit, limits: Limits): boolean => {
+  const { bytes, grows, mutations, writes } = commit
+  const operation = { _tag: "CommitMutations", mutations } as const
+  const language = Language.of(operation)
+  if (bytes > entryMaxBytes || language > builder.before.language) return false
+  if (limitError(builder.before, { language, sender, operation }, limits, grows)) return false
+  builder.add(mutations, language, writes)
+  return true
 }
 
 const none: ReadonlyArray<Applied> = []

@@ -16,7 +16,11 @@ export type Path = "serial" | "optimistic" | "group"
 /** What is known about a run that has ended, and about its call. */
 export interface Facts {
   readonly hasPaused: boolean
-  /** The run was interrupted at a read of a hot key. */
+  /** The run has lost an engine's slot, and has paused only to load documents. */
+  readonly wasOvertakenLoading: boolean
+  /** How often `RunFromCache` has followed a run of the call, since it last left the serial order. */
+  readonly loadingRuns: number
+  /** The run was interrupted because it had read a hot or reserved key. */
   readonly wasStopped: boolean
   /** The node had no memory for the run's documents. */
   readonly lacksMemory: boolean
@@ -57,6 +61,10 @@ export type SerialStep =
   | "Append"
   /** Wait for the holders of the reserved keys, and run again. */
   | "Yield"
+  /** Queue for the reserved searches that the run has made, and run again. */
+  | "TakeTurn"
+  /** Run again in a new slot, on the documents that this run has loaded. */
+  | "RunFromCache"
   /** Wait until the state that the run has seen is committed, and decide again on the optimistic path. */
   | "LeaveSerial"
 
@@ -90,14 +98,20 @@ export interface Steps {
   readonly group: GroupStep
 }
 
+/** If the next run misses the cache too, what it reads depends on the latest writes, or cannot be cached. */
+const loadingRunsMax = 1
+
 export const decide = <P extends Path>(path: P, run: Facts): Steps[P] => tables[path](run)
 
 const tables: { readonly [P in Path]: (run: Facts) => Steps[P] } = {
   serial: (run) => {
+    if (run.wasStopped) return "TakeTurn"
     if (run.isRedirected || run.hasSessionEnded || run.lacksDefaults) return "LeaveSerial"
     if (run.isOutcomeTooLarge) return "LeaveSerial"
+    if (run.hasSucceeded && !run.canAppend) return "LeaveSerial"
+    if (run.wasOvertakenLoading)
+      return run.loadingRuns < loadingRunsMax ? "RunFromCache" : "LeaveSerial"
     if (!run.hasSucceeded) return "Append"
-    if (!run.canAppend) return "LeaveSerial"
     if (!run.writesReservedKey) return "Append"
     // A second run would pause again, whereas this one can wait and then commit.
     return run.hasPaused ? "LeaveSerial" : "Yield"

@@ -1,0 +1,51 @@
+/**
+ * Offers the serial order of an external engine as slots like those of `speculation.ts`. Each transaction is an entry
+ * of its own, so one that pauses does not hold up the next.
+ */
+import * as Effect from "effect/Effect"
+import { SerialEntry } from "@distri/store/unstable/apply/SerialEntry"
+import { checkMetadata } from "@distri/store/command/validate"
+import { next } from "@distri/store/value/LogIndex"
+import type { ExternalSlot, SerialOrder } from "../../../log/ExternalDocuments.ts"
+import type { AppliedState } from "./appliedState.ts"
+import type { Limits } from "./limits.ts"
+import { type Slot, tryAdd } from "./speculation.ts"
+
+export interface ExternalSlots extends Omit<SerialOrder, "awaitSlot"> {
+  readonly awaitSlot: Effect.Effect<Slot | undefined>
+}
+
+export const make = (
+  order: SerialOrder,
+  replica: Pick<AppliedState, "awaitApplied" | "current">,
+  limits: Limits
+): ExternalSlots => {
+  const thenApplied = (committing: Effect.Effect<boolean>, index: number) =>
+    Effect.flatMap(committing, (isCommitted) =>
+      isCommitted && replica.current().index < index
+        ? Effect.isSuccess(replica.awaitApplied(index))
+        : Effect.succeed(isCommitted)
+    )
+
+  const toSlot = (external: ExternalSlot): Slot => {
+    const { before, time } = external
+    const index = next(before.index)
+    const builder = new SerialEntry(before, { index, time })
+    return {
+      draft: builder.nextDraft(),
+      before,
+      external,
+      append: (commit) => {
+        if (external.isLost() || !tryAdd(builder, commit, limits)) return undefined
+        const { applied, command } = builder.finish()
+        if (checkMetadata(command.operation, command.language) !== undefined) return undefined
+        const committing = external.append(commit.mutations, applied)
+        return committing && thenApplied(committing, index)
+      },
+      awaitCommitted: () => thenApplied(external.confirm(), before.index)
+    }
+  }
+  const { isOpen, uncommittedChanges } = order
+  const awaitSlot = Effect.map(order.awaitSlot, (slot) => slot && toSlot(slot))
+  return { awaitSlot, isOpen, uncommittedChanges }
+}
