@@ -127,15 +127,19 @@ test(
 )
 
 long(test)(
-  "[PG34] mutations on one document share commits, although their reads take time",
-  inShop(function* ({ faults, mutate, paced, stored }) {
-    const { version } = yield* stored.add(tea)
-    yield* paced(many(3, mutate(next)))
-    faults.beforeRead = Effect.sleep(3)
-    yield* paced(many(10, Effect.replicateEffect(mutate(next), 3)))
-    const { rev } = yield* Effect.flatMap(stored.get("tea"), Effect.fromOption)
-    assert.isBelow(rev - version, 30)
-  })
+  "[PG34] optimistic mutations on one document share commits, although their reads take time",
+  inShop(
+    function* ({ faults, mutate, paced, stored }) {
+      const { version } = yield* stored.add(tea)
+      yield* paced(many(3, mutate(next)))
+      faults.beforeRead = Effect.sleep(3)
+      yield* paced(many(10, Effect.replicateEffect(mutate(next), 3)))
+      const { rev } = yield* Effect.flatMap(stored.get("tea"), Effect.fromOption)
+      assert.isBelow(rev - version, 30)
+    },
+    // With this limit, no mutation gets a slot.
+    { databaseLimits: { maxScanned: 1000 } }
+  )
 )
 
 long(test)(

@@ -4,6 +4,7 @@ import { LogEngine } from "@distri/core/log/LogEngine"
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
 import * as Layer from "effect/Layer"
 import * as Logger from "effect/Logger"
 import * as RpcGroup from "effect/rpc/RpcGroup"
@@ -12,6 +13,7 @@ import type * as Schema from "effect/Schema"
 import { address, Base, startClient } from "../../harness/cloud.ts"
 import { shown } from "../../core/test/functions/liveCloud.ts"
 import { type Body, Items, Look, Run, tagOf } from "../../core/test/functions/mutations.ts"
+import type { ExternalSlot } from "../../core/src/log/ExternalDocuments.ts"
 import type { Unavailable } from "../../core/src/log/ReplicatedLog.ts"
 import type { Overloaded } from "../../core/src/rpc/RpcError.ts"
 import { PostgresEngine } from "../src/index.ts"
@@ -21,11 +23,40 @@ import { makePacedClock } from "./pacedClock.ts"
 interface Faults {
   /** Runs before each read of documents. */
   beforeRead: Effect.Effect<void, Unavailable | Overloaded>
+  /** Runs before each read of a slot that misses the cache. */
+  beforeLoad: Effect.Effect<void>
   /** So many appends commit, and then report an unknown outcome. */
   repliesToLose: number
 }
 
-const disturbed = (engine: LogEngine["Service"], faults: Faults): LogEngine["Service"] => {
+/** What has happened to the mutations in slots. */
+const noCounts = () => ({ loads: 0, committed: 0, lost: 0 })
+type Counts = ReturnType<typeof noCounts>
+
+const disturbedSlot = (slot: ExternalSlot, faults: Faults, counts: Counts): ExternalSlot => ({
+  ...slot,
+  run: (begin) => {
+    if (faults.beforeRead !== Effect.void)
+      return Effect.flatMap(faults.beforeRead, () => slot.run(begin))
+    const running = slot.run(begin)
+    if (Exit.isExit(running)) return running
+    counts.loads += 1
+    return Effect.andThen(faults.beforeLoad, running)
+  },
+  append: (...args) =>
+    slot.append(...args)?.pipe(
+      Effect.map((isCommitted) => {
+        counts[isCommitted ? "committed" : "lost"] += 1
+        return isCommitted && faults.repliesToLose-- <= 0
+      })
+    )
+})
+
+const disturbed = (
+  engine: LogEngine["Service"],
+  faults: Faults,
+  counts: Counts
+): LogEngine["Service"] => {
   const { log } = engine
   const { appendAll, documents } = log as Required<typeof log>
   const run: NonNullable<typeof documents>["run"] = (begin) =>
@@ -34,17 +65,30 @@ const disturbed = (engine: LogEngine["Service"], faults: Faults): LogEngine["Ser
     Effect.map(appendAll!(entries, timeout)!, (outcomes) =>
       faults.repliesToLose-- > 0 ? entries.map(({ id }) => new Ambiguous({ id })) : outcomes
     )
-  return { ...engine, log: { ...log, appendAll: losing, documents: { ...documents!, run } } }
+  const awaitSlot = Effect.map(
+    documents!.serial!.awaitSlot,
+    (slot) => slot && disturbedSlot(slot, faults, counts)
+  )
+  const serial = { ...documents!.serial!, awaitSlot }
+  return {
+    ...engine,
+    log: { ...log, appendAll: losing, documents: { ...documents!, run, serial } }
+  }
 }
 
 let shops = 0
 
-const start = Effect.fnUntraced(function* ({ url }: Postgres, { size = 1, ...options }: Options) {
-  const faults: Faults = { beforeRead: Effect.void, repliesToLose: 0 }
+const start = Effect.fnUntraced(function* (
+  { url }: Postgres,
+  { resident = [], size = 1, ...options }: Options
+) {
+  const faults: Faults = { beforeRead: Effect.void, beforeLoad: Effect.void, repliesToLose: 0 }
+  const counts = noCounts()
+  const schema = `shop_${++shops}`
   const engine = Layer.effect(
     LogEngine,
-    LogEngine.useSync((real) => disturbed(real, faults))
-  ).pipe(Layer.provide(Layer.orDie(PostgresEngine.layer({ url, schema: `shop_${++shops}` }))))
+    LogEngine.useSync((real) => disturbed(real, faults, counts))
+  ).pipe(Layer.provide(Layer.orDie(PostgresEngine.layer({ url, schema, resident }))))
   const bodies: Array<Body> = []
   const handler = (at: number) =>
     Effect.map(Effect.gen(bodies[at]!), (value) => value ?? null) as Effect.Effect<Schema.Json>
@@ -73,7 +117,9 @@ const start = Effect.fnUntraced(function* ({ url }: Postgres, { size = 1, ...opt
     bodies.includes(body) ? bodies.indexOf(body) : bodies.push(body) - 1
   type CallOptions = Parameters<typeof client.call>[2]
   return {
+    counts,
     faults,
+    schema,
     logged,
     nodes,
     paced,
@@ -94,7 +140,10 @@ const start = Effect.fnUntraced(function* ({ url }: Postgres, { size = 1, ...opt
 })
 
 export type Shop = Effect.Success<ReturnType<typeof start>>
-type Options = Pick<CloudNodeOptions, "databaseLimits"> & { readonly size?: number }
+type Options = Pick<CloudNodeOptions, "databaseLimits"> & {
+  readonly size?: number
+  readonly resident?: ReadonlyArray<string>
+}
 
 export const inShop = (
   body: (shop: Shop, server: Postgres) => Generator<any, void, any>,

@@ -1,8 +1,9 @@
 /**
- * Keeps what was recently loaded, within a memory limit: documents, which the changes keep current, and the answers
- * to other requests, which hold for one version of their collection.
+ * Keeps what was recently loaded, within a memory limit: documents and the pages that mutations read, which the changes
+ * keep current, and the answers to other requests, which hold for one version of their collection.
  */
 import type { Stored } from "@distri/store/state/State"
+import { RecentChanges } from "./currentPages.ts"
 import type { ChangedKeys } from "./vectorPages.ts"
 
 /** A document, or its absence, at all versions from `from` to `to`. */
@@ -22,18 +23,23 @@ interface Slot {
 
 const slotBytes = 200
 const smallBytes = 2048
+const recentShare = 1 / 8
 
 /** A value that is not used while half of the memory is filled is forgotten. */
 export class Cache {
   /** By the numbers of a collection and of its index on `$vector`, once that has been searched. */
   readonly changedKeys = new Map<number, Map<number, ChangedKeys>>()
+  readonly recent: RecentChanges
+  /** The numbers of the collections from which a mutation in a slot has loaded a document by its id. */
+  readonly readById = new Set<number>()
   readonly #halfBytes: number
   #young = new Map<string, Slot>()
   #old = new Map<string, Slot>()
   #youngBytes = 0
 
   constructor(maxBytes: number) {
-    this.#halfBytes = maxBytes / 2
+    this.recent = new RecentChanges(maxBytes * recentShare)
+    this.#halfBytes = (maxBytes * (1 - recentShare)) / 2
   }
 
   get<A>(key: string): A | undefined {
@@ -69,14 +75,20 @@ export class Cache {
     this.set(`${collection} ${id}`, known, known.stored?.footprint ?? 0)
   }
 
-  /** Takes a change. A document that is not in the cache stays out, so that a bulk load evicts nothing. */
-  replaceDocument(collection: number, id: string, known: Known): void {
+  /**
+   * Takes a change. A document that is not in the cache stays out, so that a bulk load evicts nothing. The exception is
+   * a change from a slot, in a collection that slots also read by id.
+   */
+  replaceDocument(collection: number, id: string, known: Known, isFromSlot: boolean): void {
     const key = `${collection} ${id}`
-    if (this.#young.has(key) || this.#old.has(key)) this.setDocument(collection, id, known)
+    const isWanted = isFromSlot && known.stored !== null && this.readById.has(collection)
+    if (isWanted || this.#young.has(key) || this.#old.has(key))
+      this.setDocument(collection, id, known)
   }
 
   clear(): void {
     this.changedKeys.clear()
+    this.recent.clear()
     this.#young.clear()
     this.#old.clear()
     this.#youngBytes = 0

@@ -11,6 +11,7 @@ import * as Publisher from "./publisher.ts"
 import { Run } from "./run.ts"
 import * as Runner from "./runner.ts"
 import type { Server } from "./server.ts"
+import { Slots } from "./slots.ts"
 import type { Limits } from "./table.ts"
 
 export interface Options {
@@ -51,6 +52,13 @@ export const make = Effect.fnUntraced(function* (server: Server, options: Option
     (begin) => Effect.suspend(() => new Run().finish(begin, loader.load)),
     options.resident ?? []
   )
-  const commit = yield* Committer.make(server, follower, publisher, limits, options.timeMs)
-  return { commit, follower, limits, loader, publisher, runner }
+  const { commit, serial } = yield* Committer.make(
+    server,
+    follower,
+    publisher,
+    limits,
+    options.timeMs
+  )
+  const slots = new Slots({ committer: serial, follower, limits, publisher, runner })
+  return { commit, follower, limits, loader, publisher, runner, slots }
 })

@@ -1,4 +1,8 @@
-/** Queues commands, and commits them in order, in groups. The next group is computed while the last is written. */
+/**
+ * Queues commands, and commits them in order, in groups. The next group is computed while the last is written.
+ *
+ * If mutations wait for slots too, their commits and those of the groups take turns.
+ */
 import { Ambiguous, type AppendError } from "@distri/core/log/ReplicatedLog"
 import { Overloaded } from "@distri/core/rpc/RpcError"
 import * as Effect from "effect/Effect"
@@ -7,6 +11,7 @@ import * as FiberSet from "effect/FiberSet"
 import * as Latch from "effect/Latch"
 import type { Committer } from "./committer.ts"
 import type { Committed, Proposed } from "./prepare.ts"
+import type { Slots } from "./slots.ts"
 
 export type Outcome = Exit.Exit<Pick<Committed, "index" | "result">, AppendError>
 
@@ -32,8 +37,8 @@ const slowWrite = 4
 export const unknown: Outcome = Exit.fail(new Ambiguous({ id: "" }))
 const overloaded: Outcome = Exit.fail(new Overloaded({ retryAfterMs: 100, reason: "memory" }))
 
-export const make = Effect.fnUntraced(function* (commit: Committer) {
-  const groups = new Groups(commit)
+export const make = Effect.fnUntraced(function* (commit: Committer, slots?: Slots) {
+  const groups = new Groups(commit, slots)
   yield* Effect.addFinalizer(() => Effect.sync(() => groups.stop()))
   const fork = yield* FiberSet.makeRuntime()
   // The latch opens in the middle of a tick, whose other jobs join during the yield.
@@ -49,16 +54,22 @@ export const make = Effect.fnUntraced(function* (commit: Committer) {
 class Groups {
   readonly isDue = Latch.makeUnsafe()
   readonly #commit: Committer
+  readonly #slots: Slots | undefined
   /** A job stays until it has an outcome. */
   readonly #jobs = new Set<Job>()
   #bytes = 0
   readonly #writing = new Set<Job>()
   #isComputing = false
   #mayOverlap = false
+  #isTurnOfSlots = true
   #isStopped = false
 
-  constructor(commit: Committer) {
+  constructor(commit: Committer, slots: Slots | undefined) {
     this.#commit = commit
+    this.#slots = slots
+    if (slots === undefined) return
+    slots.onDue = () => this.isDue.openUnsafe()
+    slots.isCommitting = () => this.#isComputing || this.#writing.size > 0
   }
 
   submit(job: Job): () => void {
@@ -81,9 +92,14 @@ class Groups {
   next(): Effect.Effect<unknown> | undefined {
     this.isDue.closeUnsafe()
     const isAhead = this.#writing.size > 0
-    if (this.#isComputing || (isAhead && !this.#mayOverlap)) return undefined
+    const slots = this.#slots
+    if (this.#isComputing || (isAhead && (!this.#mayOverlap || slots?.hasWaiters))) return undefined
+    if (slots?.hasEntries || (slots?.hasWaiters && (this.#isTurnOfSlots || this.#jobs.size === 0)))
+      return this.#nextOfSlots(slots)
     let group = this.#take()
     if (group.length < (isAhead ? overlapMin : 1)) return undefined
+    slots?.close()
+    this.#isTurnOfSlots = true
     this.#isComputing = true
     let slowAtMs: number | undefined
     const onSent = (count: number, computeMs: number) => {
@@ -103,6 +119,17 @@ class Groups {
         job.resume(Exit.map(exit, (all) => all[at]!))
       }
       this.isDue.openUnsafe()
+    })
+  }
+
+  #nextOfSlots(slots: Slots): Effect.Effect<unknown> | undefined {
+    this.#isTurnOfSlots = false
+    const committing = slots.next()
+    if (committing === undefined) return void this.isDue.openUnsafe()
+    this.#isComputing = true
+    return Effect.onExit(committing, () => {
+      this.#isComputing = false
+      return this.isDue.open
     })
   }
 

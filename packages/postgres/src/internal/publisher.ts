@@ -19,11 +19,12 @@ interface Step {
 
 export const make = (follower: Follower, run: Run, names: ReadonlyArray<string>) => {
   let listener: Listener | undefined
+  let shown: State | undefined
 
   const follow: ExternalDocuments["follow"] = (next) =>
     Effect.suspend(() => {
       listener = next
-      const queue = new Steps(names, next)
+      const queue = new Steps(names, { ...next, publish: (state) => next.publish((shown = state)) })
       follower.onAdvance((state, changes) => queue.add({ state, changes }))
       queue.restart(follower.state())
       const load = queue.load(run).pipe(
@@ -44,7 +45,9 @@ export const make = (follower: Follower, run: Run, names: ReadonlyArray<string>)
       ? Effect.void
       : Effect.logError(`applying entry ${failed.index} hit a bug in this release`, failed.defect)
   }
-  return { follow, report }
+  /** The state at the follower's head, with the resident collections whole. Undefined while one is being loaded. */
+  const current = () => (shown?.index === follower.head().version ? shown : undefined)
+  return { current, follow, report }
 }
 
 /** A step waits only while a resident collection is being loaded. */

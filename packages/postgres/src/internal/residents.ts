@@ -3,7 +3,7 @@ import { loadDocuments } from "@distri/store/state/BaseScan"
 import { definitionOf } from "@distri/store/state/Builds"
 import * as Collections from "@distri/store/state/Collections"
 import { isSameDefinition } from "@distri/store/state/definitions"
-import type { Collection } from "@distri/store/state/State"
+import type { Collection, Stored } from "@distri/store/state/State"
 import * as Tree from "@distri/store/tree/Tree"
 import type { Change, Dropped } from "@distri/store/watch/Change"
 import * as Work from "@distri/store/Work"
@@ -29,15 +29,33 @@ export const follow = (
   let whole: Collection | undefined = old
   for (const change of changes)
     if (whole !== undefined && change.collection === old.name && change.kind !== "dropped")
-      whole = applyChange(whole, change, edit)
+      whole = applyChange(whole, Tree.get(whole.documents, change.id), change.after, edit)
   // An index may have been dropped and created again, which forgets that it had arrays.
   const isSame = whole?.indexes.every(({ multi }, at) => multi === next.indexes[at]!.multi)
   return isSame === true ? { ...whole!, version: next.version } : undefined
 }
 
+/** The reverse of `follow`: `based` with the `changes` that have led to `whole`, as a commit needs them. */
+export const toBased = (
+  based: Collection,
+  whole: Collection,
+  changes: ReadonlyArray<Change | Dropped>
+): Collection => {
+  const edit = Tree.makeEdit()
+  let collection = based
+  for (const change of changes)
+    if (change.collection === based.name && change.kind !== "dropped")
+      collection = applyChange(collection, change.before, change.after, edit)!
+  return { ...collection, version: whole.version }
+}
+
 /** Undefined if the document has needed a definition that the collection had only for a while. */
-const applyChange = (collection: Collection, { after, id }: Change, edit: Tree.Edit) => {
-  const before = Tree.get(collection.documents, id)
+const applyChange = (
+  collection: Collection,
+  before: Stored | undefined,
+  after: Stored | undefined,
+  edit: Tree.Edit
+) => {
   if (after === undefined)
     return before && Work.finish(Collections.remove(collection, before, edit))
   const record = Collections.toStored(collection, after.document, after.rev)

@@ -4,6 +4,7 @@ import { Unavailable } from "@distri/core/log/ReplicatedLog"
 import { ScanTooLong } from "@distri/store/state/Base"
 import * as Work from "@distri/store/Work"
 import * as Effect from "effect/Effect"
+import type { Guesses } from "./guesses.ts"
 import type { Answer, Request } from "./requests.ts"
 
 /** Answers some of the requests, and at least one. */
@@ -12,6 +13,13 @@ export type Load<E> = (requests: ReadonlyArray<Request>) => Effect.Effect<unknow
 export const versionGone = new Unavailable({ reason: "SnapshotGone" })
 /** Ends a run that has outgrown its `holding`. `runner.ts` begins it again. */
 export const noRoom = new Unavailable({ reason: "Behind" })
+
+/** What all reads of one slot share. */
+export interface SlotReads {
+  readonly guesses: Guesses
+  /** Set by a read that is too long for a commit, which must refuse it. */
+  hasLongScan: boolean
+}
 
 let current: Run | undefined
 
@@ -33,6 +41,8 @@ export class Run {
   /** If set, it has loaded this many bytes, and may load no more. */
   spentBytes: number | undefined
   holding: Holding | undefined
+  /** Present if it reads for a mutation in a slot (`slots.ts`). */
+  readonly slot: SlotReads | undefined
 
   /** The memory of the answers since the last load, the most of any earlier load, and of those that it keeps. */
   #freshBytes = 0
@@ -45,8 +55,14 @@ export class Run {
   /** What the next steps will take. */
   readonly #passing = new Map<string, Request>()
 
-  constructor(isLocked = false) {
+  constructor(isLocked = false, slot?: SlotReads) {
     this.isLocked = isLocked
+    this.slot = slot
+  }
+
+  /** Whether it has needed nothing but the cache. */
+  get isClean(): boolean {
+    return this.#passing.size === 0 && !this.hasGuessed && !this.isTooOld
   }
 
   find(key: string): Request | undefined {
@@ -66,6 +82,12 @@ export class Run {
   /** Counts the documents that it holds across loads. */
   holds(bytes: number): void {
     this.#heldBytes = Math.max(this.#heldBytes, bytes)
+  }
+
+  /** A commit refuses a scan of more than `max` entries, so a slot that has made one must not commit without it. */
+  exceedsScanMax(max: number): void {
+    if (this.isLocked) throw new ScanTooLong("documents", max)
+    if (this.slot !== undefined) this.slot.hasLongScan = true
   }
 
   /** If there is none yet, asks for it. */

@@ -7,15 +7,18 @@
 import type { ExternalDocuments } from "@distri/core/log/ExternalDocuments"
 import type { Unavailable } from "@distri/core/log/ReplicatedLog"
 import { Overloaded } from "@distri/core/rpc/RpcError"
-import type { Work } from "@distri/store/Work"
+import { isPaused, type Work } from "@distri/store/Work"
 import * as Effect from "effect/Effect"
 import { Budget, Share, smallBytes } from "./budget.ts"
 import type { Loader } from "./loader.ts"
 import { bytesOf } from "./requests.ts"
-import { noRoom, Run } from "./run.ts"
+import { noRoom, Run, type SlotReads } from "./run.ts"
 import type { Limits } from "./table.ts"
 
-type Runner = Required<Pick<ExternalDocuments, "memory" | "prefetch" | "run">>
+export interface Runner extends Required<Pick<ExternalDocuments, "memory" | "prefetch" | "run">> {
+  /** Like `run`, but begins at once, and returns an `Exit` if the cache has all that it needs. */
+  readonly inSlot: (slot: SlotReads) => ExternalDocuments["run"]
+}
 type Reading<A> = Effect.Effect<A, Unavailable | Overloaded>
 
 const overloaded = Effect.fail(new Overloaded({ reason: "memory", retryAfterMs: 1000 }))
@@ -25,10 +28,13 @@ export const make = (loader: Loader, { sharedBytes, turnWaitMs }: Limits): Runne
   const inTime = Effect.timeoutOrElse({ duration: turnWaitMs, orElse: () => overloaded })
 
   const attempt = <A>(begin: () => Work<A>, share: Share, run = new Run()): Reading<A> => {
+    const { slot } = run
     run.holding = share
     return Effect.catchEager(run.finish(begin, loader.load), (error) =>
       error === noRoom
-        ? Effect.flatMap(inTime(share.awaitTurn()), () => attempt(begin, share))
+        ? Effect.flatMap(inTime(share.awaitTurn()), () =>
+            attempt(begin, share, new Run(false, slot))
+          )
         : Effect.fail(error)
     )
   }
@@ -42,6 +48,15 @@ export const make = (loader: Loader, { sharedBytes, turnWaitMs }: Limits): Runne
 
   return {
     run: (begin) => Effect.suspend(() => finish(begin)),
+    inSlot: (slot) => {
+      let run = new Run(false, slot)
+      return <A>(begin: () => Work<A>) => {
+        const work = run.step(begin)
+        if (run.isClean && !isPaused(work)) return Effect.succeed(work as A)
+        run = new Run(false, slot)
+        return Effect.suspend(() => finish(begin, () => new Run(false, slot)))
+      }
+    },
     prefetch: (likely) => {
       const ahead = new Ahead()
       const loaded = ahead.load(loader, likely)

@@ -1,11 +1,11 @@
 /** The rows of one collection or index at one version, as the store reads them (`@distri/store/state/Base`). */
 import type { Path } from "@distri/store/filter/Path"
-import * as Base from "@distri/store/state/Base"
-import { keysOf } from "@distri/store/state/IndexKeys"
+import type * as Base from "@distri/store/state/Base"
 import * as KeyRange from "@distri/store/state/KeyRange"
 import type { IndexDefinition, Stored } from "@distri/store/state/State"
 import * as Work from "@distri/store/Work"
 import type { Cache, Known } from "./cache.ts"
+import { footprintOf, keysIn, PageCache } from "./pageCache.ts"
 import { type Answer, bytesOfVectors, latest, type Request, type Row } from "./requests.ts"
 import { decodeKey, toStored } from "./rows.ts"
 import { type Run, running } from "./run.ts"
@@ -70,6 +70,9 @@ interface CachedVectors {
 /** A changed vector makes its whole page load again. */
 const vectorPageMaxBytes = 512 * 1024
 
+/** A longer scan would push other pages out of the cache. */
+const currentMax = 1000
+
 /** A count up to here is quick. A longer one must not delay other requests (`loader.ts`). */
 export const quickCountMax = 10_000
 const countMax = 2 ** 31 - 1
@@ -86,6 +89,10 @@ export class Table implements Base.Source {
     this.edition = edition
     this.number = index?.number ?? edition.number
     this.#index = index
+  }
+
+  get #pages(): PageCache {
+    return new PageCache(this.edition, this.number, this.#index)
   }
 
   /** The version to read at. The latest that shows these rows leaves the least to undo. */
@@ -108,6 +115,33 @@ export class Table implements Base.Source {
     run.isWaiting = false
   }
 
+  expectEmpty(range: KeyRange.KeyRange): void {
+    const { slot } = running()
+    if (slot === undefined) return
+    const { node, number } = this.edition
+    const cached = this.#index
+      ? this.#pages.get(range, false, this.#version)
+      : node.cache.getDocument(number, range.from)
+    if (cached === undefined) slot.guesses.add(this, range)
+  }
+
+  /** The request that finds the first entry in the range of a guess, as of the latest commit. */
+  probe(range: KeyRange.KeyRange): Request {
+    const request = this.#ask(undefined, this.#index ? Kind.keys : Kind.document, range, 1)
+    return { ...request, version: latest, seen: latest }
+  }
+
+  /** Whether a guess was right, for certain. Undefined if that is not loaded yet. */
+  isEmpty(range: KeyRange.KeyRange): boolean | undefined {
+    if (this.#index === undefined) {
+      const stored = this.get(range.from)
+      return stored === undefined ? undefined : stored === null
+    }
+    const next = this.scan(range, { expected: 2 })
+    const page = next()
+    return page === undefined ? undefined : page?.length === 0 && next() === null
+  }
+
   get(id: string): Stored | null | undefined {
     const run = running()
     const { node, number } = this.edition
@@ -117,6 +151,7 @@ export class Table implements Base.Source {
     if (loaded !== undefined && this.#isShownBy(loaded)) return loaded.stored
     const cached = node.cache.getDocument(number, id)
     if (cached !== undefined && this.#isShownBy(cached)) return cached.stored
+    if (run.slot?.guesses.has(this, KeyRange.only(id))) return null
     const range = { from: id, to: undefined }
     const isNew = request === undefined || loaded !== undefined
     return void run.answerTo(isNew ? run.add(key, this.#ask(run, Kind.document, range)) : request)
@@ -136,16 +171,17 @@ export class Table implements Base.Source {
     let load: (() => Page | undefined) | undefined
     return () => {
       if (rest === undefined) return null
-      const within = rest
-      load ??= this.#load(kind, within, reverse ? -limit : limit, seen, (answer) =>
-        this.#toPage(within, answer)
-      )
+      const [within, signed] = [rest, reverse ? -limit : limit]
+      load ??=
+        seen === 0 && scanned < currentMax
+          ? this.#loadCurrent(kind, within, signed)
+          : this.#loadPage(kind, within, signed, seen)
       const page = load()
       if (page === undefined) return undefined
       const { entries, head, last, undo } = page
       const run = running()
       scanned += entries.length
-      if (run.isLocked && scanned > scanMax) throw new Base.ScanTooLong("documents", scanMax)
+      if (scanned > scanMax) run.exceedsScanMax(scanMax)
       load = undefined
       limit = Math.min(4 * limit, pageMax)
       seen = head
@@ -195,8 +231,7 @@ export class Table implements Base.Source {
     const isLong = limit <= quickCountMax || run.find(this.#keyOf(run, Kind.count, range, limit))
     const quick = isLong ? Infinity : upTo(quickCountMax)
     const count = quick === undefined || quick < quickCountMax ? quick : upTo(limit)
-    if (run.isLocked && count !== undefined && count > scanMax && max > scanMax)
-      throw new Base.ScanTooLong("documents", scanMax)
+    if (count !== undefined && count > scanMax && max > scanMax) run.exceedsScanMax(scanMax)
     return count
   }
 
@@ -212,8 +247,14 @@ export class Table implements Base.Source {
     return { passed: page.passed + undone.length, last: last! }
   }
 
-  #ask(run: Run, kind: Request["kind"], range: KeyRange.KeyRange, limit = 0, seen = 0): Request {
-    const version = run.isLocked ? latest : this.#version
+  #ask(
+    run: Run | undefined,
+    kind: Request["kind"],
+    range: KeyRange.KeyRange,
+    limit = 0,
+    seen = 0
+  ): Request {
+    const version = run?.isLocked ? latest : this.#version
     const index = this.#index === undefined ? 0 : this.number
     const { number: collection } = this.edition
     return { kind, collection, index, range, limit, version, seen: Math.max(seen, version) }
@@ -223,6 +264,27 @@ export class Table implements Base.Source {
   #keyOf(run: Run | undefined, kind: number, { from, to }: KeyRange.KeyRange, limit: number) {
     const edition = run?.isLocked === true ? "" : this.edition.from
     return `${this.number}/${edition}/${kind}/${limit}/${to?.length}/${to}${from}`
+  }
+
+  #loadPage(kind: Request["kind"], range: KeyRange.KeyRange, limit: number, seen = 0) {
+    return this.#load(kind, range, limit, seen, (answer) => this.#toPage(range, answer))
+  }
+
+  /** Like `#loadPage`, but what a slot loads stays current, and then serves all reads (`pageCache.ts`). */
+  #loadCurrent(kind: Request["kind"], range: KeyRange.KeyRange, limit: number) {
+    const { slot } = running()
+    const current = this.#pages.get(range, limit < 0, this.#version)
+    const isUsedUp = current?.entries.length === 0 && current.last !== undefined
+    const known = slot?.guesses.has(this, range) ? emptyPage : isUsedUp ? undefined : current
+    if (known !== undefined) return () => asLoaded(known)
+    if (slot === undefined || kind !== Kind.page) return this.#loadPage(kind, range, limit)
+
+    const plan = this.#pages.plan(range, limit, this.#version, current)
+    const load = this.#loadPage(kind, plan.range, plan.limit)
+    return () => {
+      const page = load()
+      return page && asLoaded(plan.keep(page))
+    }
   }
 
   /** Returns the function that asks until it has the decoded answer. Only a first page is cached. */
@@ -282,8 +344,10 @@ export class Table implements Base.Source {
     const stored = row.document === null ? null : this.#toStored(row)
     const to = row.part === Part.row ? head : asOf
     const known = { stored, from: stored?.rev ?? asOf, to, expires }
+    if (stored !== null && running().slot !== undefined) node.cache.readById.add(number)
     // Any later change is one that the node has yet to see. A write that finds no document usually adds it.
-    if (to >= node.version() && (stored !== null || version !== latest))
+    const isCurrent = to >= node.version() || node.cache.recent.isUnchanged(range.from, to)
+    if (isCurrent && (stored !== null || version !== latest))
       node.cache.setDocument(number, range.from, { ...known, to: Infinity })
     return known
   }
@@ -379,12 +443,18 @@ export class Table implements Base.Source {
   }
 
   #entriesOf(stored: Stored): ReadonlyArray<Base.Entry> {
-    if (this.#index === undefined) return [[stored.document["_id"], stored]]
-    const computed = keysOf(this.#index, stored.document)
-    if (computed._tag !== "Keys") throw new Error("ST12: a stored document has keys in every index")
-    return computed.keys.map((key) => [key, stored])
+    const keys = keysIn(this.#index)(stored)
+    if (keys === undefined) throw new Error("ST12: a stored document has keys in every index")
+    return keys.map((key) => [key, stored])
   }
 }
 
-const footprintOf = (entries: ReadonlyArray<Base.Entry>) =>
-  entries.reduce((sum, [key, stored]) => sum + 64 + key.length + (stored?.footprint ?? 0), 0)
+const emptyPage = { entries: [], last: undefined }
+
+/** The scan's next page then stands alone, like a first one. */
+const asLoaded = ({ entries, last }: Pick<Page, "entries" | "last">): Page => ({
+  entries,
+  last,
+  undo: [],
+  head: 0
+})

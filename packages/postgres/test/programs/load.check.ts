@@ -99,7 +99,6 @@ const getting = (some: ReadonlyArray<string>) =>
 function* searching() {
   const count = yield* next()
   yield* items.find({ filter: { code: `${count}` } })
-  // Its revision is the version of the commit.
   yield* items.add({ count, shelf: "receipts" })
   return count
 }
@@ -146,13 +145,13 @@ test(
 test(
   "hot mutations on three nodes, which also search, share commits",
   inShop(
-    function* ({ mutate, paced, stored }) {
+    function* ({ mutate, paced, schema, stored }, { sql }) {
       yield* stored.add({ _id: "tea", code: "tea", count: 0 })
       const counts = yield* paced(many(30, Effect.replicateEffect(mutate(searching), 20)))
       assert.sameMembers(counts.flat(), range(601).slice(1))
       const { found } = yield* stored.read({ filter: { shelf: "receipts" } }, { limit: 1000 })
       assert.lengthOf(found, 600)
-      assert.isBelow(new Set(found.map(({ rev }) => rev)).size, 200)
+      assert.isBelow((yield* sql(`select from ${schema}.commits`)).length, 200)
     },
     { size: 3 }
   )

@@ -96,10 +96,16 @@ export type Rows = Record<Kind, Array<ReadonlyArray<unknown>>>
 
 export const noRows = (): Rows => Object.fromEntries(kinds.map(({ kind }) => [kind, []])) as never
 
-const placeholders = kinds
-  .flatMap(({ columns }) => columns)
-  .map((_, at) => `$${at + 3}`)
-  .join()
+/** SQL expressions for the columns of further rows. */
+type Computed = Partial<Record<Kind, ReadonlyArray<string>>>
+
+const argumentsOf = (computed: Computed) =>
+  kinds
+    .flatMap(({ columns, kind }) => columns.map((_, at) => computed[kind]?.[at]))
+    .map((more, at) => `$${at + 3}${more === undefined ? "" : ` || ${more}`}`)
+    .join()
+
+const placeholders = argumentsOf({})
 
 /** The commit that the rows follow. */
 interface Previous {
@@ -108,8 +114,14 @@ interface Previous {
 }
 
 /** With `previous`, it takes the write lock, and writes only if that commit is still the last (PG80). */
-export const statement = (schema: string, rows: Rows, previous?: Previous): Statement => ({
-  sql: `select ${schema}.write_2($1, $2, ${placeholders}) as outcome`,
+export const statement = (schema: string, rows: Rows, previous?: Previous): Statement => {
+  const { params, sql } = call(schema, rows, previous)
+  return { sql: `select ${sql} as outcome`, params }
+}
+
+/** The expression that `statement` selects. */
+export const call = (schema: string, rows: Rows, previous?: Previous, computed?: Computed) => ({
+  sql: `${schema}.write_2($1, $2, ${computed ? argumentsOf(computed) : placeholders})`,
   params: [
     previous?.log ?? null,
     previous?.stamp ?? null,

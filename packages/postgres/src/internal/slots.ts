@@ -1,0 +1,218 @@
+/**
+ * The serial order of mutations during a streak (PG86). Between two commits, the waiting mutations run one after the
+ * other, each on the result of the last. Their final state becomes the rows of the next commit, without validation and
+ * without a second evaluation. That commit is written only on top of the state on which they began (PG80).
+ *
+ * Nobody waits for a mutation that misses the cache: it loses its slot to the next one, and runs again later (PG88).
+ */
+import type { ExternalSlot, SerialOrder } from "@distri/core/log/ExternalDocuments"
+import type { Applied } from "@distri/store/apply/apply"
+import { nameOf } from "@distri/store/apply/mutations"
+import type { Mutation } from "@distri/store/command/Command"
+import type { State } from "@distri/store/state/State"
+import * as Tree from "@distri/store/tree/Tree"
+import type { LogTime } from "@distri/store/value/LogIndex"
+import * as Deferred from "effect/Deferred"
+import * as Effect from "effect/Effect"
+import * as Commit from "./commit.ts"
+import type { SerialCommitter } from "./committer.ts"
+import type { Follower, Head } from "./follower.ts"
+import { Distrust, type Guess, Guesses } from "./guesses.ts"
+import type { Prepared } from "./prepare.ts"
+import type { Publisher } from "./publisher.ts"
+import * as Residents from "./residents.ts"
+import * as Results from "./results.ts"
+import type { SlotReads } from "./run.ts"
+import type { Runner } from "./runner.ts"
+import type { Limits } from "./table.ts"
+
+interface Node {
+  readonly committer: SerialCommitter
+  readonly follower: Follower
+  readonly publisher: Publisher
+  readonly runner: Runner
+  readonly limits: Limits
+}
+
+/** The entries of one commit. */
+interface Batch {
+  readonly previous: Head
+  /** The follower's state at `previous`. */
+  readonly based: State
+  /** The state after the last entry, with the resident collections whole. */
+  state: State
+  readonly entries: Array<Applied>
+  readonly guesses: Array<Guess>
+  readonly keys: Map<string, number>
+  readonly isCommitted: Deferred.Deferred<boolean>
+  bytes: number
+}
+
+type Waiter = (slot: Effect.Effect<ExternalSlot | undefined>) => void
+
+/** After this long a batch takes no more mutations, so that the event loop runs. */
+const batchMaxMs = 20
+const batchMaxBytes = 4 * 1024 * 1024
+const entriesMax = 512
+
+/** `groups.ts` decides when its turn is. */
+export class Slots implements SerialOrder {
+  /** Called when `next` has something to do. */
+  onDue = () => {}
+  /** Whether a commit of this node is in progress, after which there may be a streak. */
+  isCommitting = () => false
+  readonly #node: Node
+  readonly #waiters = new Set<Waiter>()
+  readonly #distrust = new Distrust()
+  #open: Batch | undefined
+  #writing: Batch | undefined
+
+  constructor(node: Node) {
+    this.#node = node
+  }
+
+  readonly isOpen = () => this.#node.committer.nowMs() !== undefined || this.isCommitting()
+
+  readonly awaitSlot = Effect.callback<ExternalSlot | undefined>((resume) => {
+    this.#waiters.add(resume)
+    this.onDue()
+    return Effect.sync(() => this.#waiters.delete(resume))
+  })
+
+  readonly uncommittedChanges = () =>
+    (this.#open ?? this.#writing)?.entries.flatMap(({ changes }) => changes) ?? []
+
+  get hasWaiters(): boolean {
+    return this.#waiters.size > 0
+  }
+
+  /** A mutation that has paused may be appended at any time. Its batch must then commit next. */
+  get hasEntries(): boolean {
+    return (this.#open?.entries.length ?? 0) > 0
+  }
+
+  /** Ends the slots of paused mutations, because another commit comes first. */
+  close(): void {
+    this.#open = undefined
+  }
+
+  /** Runs the waiting mutations, and returns their commit, if they have left any entries. */
+  next(): Effect.Effect<unknown> | undefined {
+    const endMs = performance.now() + batchMaxMs
+    for (const resume of this.#waiters) {
+      this.#waiters.delete(resume)
+      resume(Effect.succeed(this.#takeSlot()))
+      const { bytes = 0, entries = [] } = this.#open ?? {}
+      if (bytes > this.#maxBytes || entries.length >= entriesMax || performance.now() > endMs) break
+    }
+    if (!this.hasEntries) return undefined
+    const batch = (this.#writing = this.#open!)
+    this.#open = undefined
+    const writing = Effect.suspend(() =>
+      this.#node.committer.write(prepare(batch), batch, (guess) => this.#distrust.add(guess))
+    )
+    return Effect.onExit(Effect.tapDefect(writing, Effect.logError), (exit) => {
+      this.#writing = undefined
+      return Deferred.succeed(batch.isCommitted, exit._tag === "Success" && exit.value)
+    })
+  }
+
+  get #maxBytes(): number {
+    return Math.min(batchMaxBytes, this.#node.limits.workBytes / 8)
+  }
+
+  #takeSlot(): ExternalSlot | undefined {
+    const { committer, follower, runner } = this.#node
+    const nowMs = committer.nowMs()
+    if (nowMs === undefined) return undefined
+    if (!this.hasEntries && this.#open?.previous !== follower.head()) this.#open = this.#newBatch()
+    const batch = this.#open
+    if (batch === undefined) return undefined
+    const { state: before } = batch
+    const reads: SlotReads = { guesses: new Guesses(this.#distrust), hasLongScan: false }
+    const isLost = () =>
+      this.#open !== batch || batch.state !== before || committer.nowMs() === undefined
+    const committing = batch.entries.length === 0 ? yes : Deferred.await(batch.isCommitted)
+    return {
+      before,
+      time: Math.max(before.time, nowMs) as LogTime,
+      run: runner.inSlot(reads),
+      isLost,
+      append: (mutations, applied) =>
+        isLost() || reads.hasLongScan ? undefined : this.#append(mutations, applied, reads),
+      confirm: () => Effect.flatMap(committing, (is) => (is ? this.#verify(reads.guesses.all) : no))
+    }
+  }
+
+  /** A running build has to follow each write, for which it may need a load. */
+  #newBatch(): Batch | undefined {
+    const { follower, publisher } = this.#node
+    const state = publisher.current()
+    if (state === undefined || state.builds.some(({ _tag }) => _tag === "Running")) return undefined
+    const [previous, based] = [follower.head(), follower.state()]
+    const isCommitted = Deferred.makeUnsafe<boolean>()
+    return {
+      previous,
+      based,
+      state,
+      entries: [],
+      guesses: [],
+      keys: new Map(),
+      isCommitted,
+      bytes: 0
+    }
+  }
+
+  #append(mutations: ReadonlyArray<Mutation>, applied: Applied, { guesses }: SlotReads) {
+    const batch = this.#open!
+    const outcomeBytes = mutations.reduce((sum, { outcome }) => sum + outcome.length, 0)
+    const bytes = Commit.bytesOf(applied.changes) + outcomeBytes
+    if (bytes > this.#maxBytes) return undefined
+    batch.bytes += bytes
+    batch.state = applied.state
+    batch.entries.push(applied)
+    for (const guess of guesses.all) batch.guesses.push(guess)
+    for (const { key, seq } of mutations)
+      if (!batch.keys.has(nameOf(key))) batch.keys.set(nameOf(key), seq)
+    this.onDue()
+    return Deferred.await(batch.isCommitted)
+  }
+
+  /** For a mutation that leaves the serial order. */
+  #verify(guesses: ReadonlyArray<Guess>): Effect.Effect<boolean> {
+    if (guesses.length === 0) return yes
+    const findWrong = () =>
+      guesses.filter(({ range, table }) => {
+        const isEmpty = table.isEmpty(range)
+        if (isEmpty === undefined) table.guessed()
+        return isEmpty === false
+      })
+    return Effect.match(this.#node.runner.run(findWrong), {
+      onFailure: () => false,
+      onSuccess: (wrong) => {
+        for (const guess of wrong) this.#distrust.add(guess)
+        return wrong.length === 0
+      }
+    })
+  }
+}
+
+const [yes, no] = [Effect.succeed(true), Effect.succeed(false)]
+
+const prepare = ({ based: before, entries, previous, state }: Batch): Prepared => {
+  const changes = entries.flatMap((entry) => entry.changes)
+  const edit = Tree.makeEdit()
+  let { collections } = state
+  for (const [name, collection] of Tree.entries(state.collections)) {
+    if (collection.base !== undefined) continue
+    const based = Tree.get(before.collections, name)!
+    const isChanged = collection.version !== based.version
+    const next = isChanged ? Residents.toBased(based, collection, changes) : based
+    collections = Tree.set(collections, name, next, edit)
+  }
+  const after = { ...state, collections }
+  const { rows, update } = Commit.make(previous, before, after, changes, crypto.randomUUID())
+  Results.addRows(rows, Results.toRecalled([]), after)
+  const committed = entries.map(({ state: { index }, ...effects }) => ({ ...effects, index }))
+  return { previous, before, after, rows, update: { ...update, isFromSlots: true }, committed }
+}

@@ -1,0 +1,229 @@
+/** Mutations that run one after the other during a streak. */
+import { assert } from "@effect/vitest"
+import * as Arr from "effect/Array"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as Fiber from "effect/Fiber"
+import * as Latch from "effect/Latch"
+import * as Option from "effect/Option"
+import { onTestFinished, vi } from "vitest"
+import { bodyOf, Denied, items, many } from "../../core/test/functions/mutations.ts"
+import { withSharedServer } from "../../harness/postgres/sharedServer.ts"
+import { long } from "../../harness/tags.ts"
+import { Table } from "../src/internal/table.ts"
+import { inShop, type Shop, until } from "./shop.ts"
+import { checkSlots } from "./slotModel.ts"
+
+const test = withSharedServer()
+
+let runs = 0
+function* next() {
+  runs += 1
+  const count = (yield* items.getOrFail("tea")).count + 1
+  yield* items.update("tea", { set: { count } })
+  return count
+}
+
+/** The streak lasts, because the clock stands still. The cache has only `tea`. */
+const beginStreak = Effect.fnUntraced(function* ({ counts, mutate, stored }: Shop, others = []) {
+  vi.useFakeTimers({ toFake: ["Date"] })
+  onTestFinished(() => void vi.useRealTimers())
+  yield* stored.addAll([{ _id: "tea", count: 0 }, ...others])
+  yield* until(Effect.map(mutate(next), () => counts.committed > 0))
+  yield* stored.update("tea", { set: { count: 0 } })
+  Object.assign(counts, { loads: 0, committed: 0, lost: 0 })
+  runs = 0
+})
+
+const addOrName = (document: Parameters<typeof items.add>[0]) =>
+  Effect.match(items.add(document), { onSuccess: () => "added", onFailure: ({ index }) => index })
+
+const milk = { _id: "milk", count: 7, code: "m" }
+
+function* addNext() {
+  const count = yield* next()
+  yield* items.add({ _id: `${count}`, count, code: `${count}` })
+  if (count % 2 === 0) yield* items.delete(`${count - 1}`)
+  return count
+}
+
+for (const resident of [[], ["items"]])
+  long(test)(
+    `[PG86] mutations on one document run once each, and share commits, with resident [${resident}]`,
+    inShop(
+      function* (shop, { sql }) {
+        yield* beginStreak(shop)
+        const commits = Effect.map(sql(`select from ${shop.schema}.commits`), (all) => all.length)
+        const before = yield* commits
+        const counts = yield* many(20, shop.mutate(addNext))
+        assert.sameMembers(counts, Arr.range(1, 20))
+        assert.deepEqual([shop.counts.committed, shop.counts.lost], [20, 0])
+        assert.isAtMost(runs, 20 + shop.counts.loads)
+        assert.isBelow((yield* commits) - before, 20)
+        const rows = (table: string) => sql(`select from ${shop.schema}.${table}`)
+        assert.equal(yield* shop.query(bodyOf(items.count({ code: { $gte: "" } }))), 10)
+        assert.isAtLeast((yield* rows("entries")).length, 10)
+        assert.lengthOf(yield* rows("stored where document ? 'count'"), 11)
+      },
+      { resident }
+    )
+  )
+
+test(
+  "[PG87] a new id and a new unique key need no load, even to be read back",
+  inShop(function* (shop, { sql }) {
+    yield* beginStreak(shop)
+    const keys = Effect.map(sql(`select from ${shop.schema}.keys`), (all) => all.length)
+    const before = yield* keys
+    const count = yield* shop.mutate(function* () {
+      const id = yield* items.add({ count: 3, code: "new" })
+      return (yield* items.getOrFail(id)).count
+    })
+    assert.deepEqual([count, shop.counts], [3, { loads: 0, committed: 1, lost: 0 }])
+    assert.equal(yield* keys, before, "the outcome replaces the last one of its client")
+  })
+)
+
+for (const [index, document] of [
+  ["_id", { _id: "milk", count: 0 }],
+  ["code", { count: 0, code: "m" }]
+] as const) {
+  long(test)(
+    `[PG87] a handler catches the duplicate of a wrongly guessed ${index}, which is then not guessed again`,
+    inShop(function* (shop) {
+      yield* beginStreak(shop, [milk, { _id: "oat", count: 0, code: "o" }])
+      const calls = [shop.mutate(next), shop.mutate(bodyOf(addOrName(document)))]
+      assert.deepEqual(yield* Effect.all(calls, { concurrency: 2 }), [1, index])
+      const { lost } = shop.counts
+      assert.isAbove(lost, 0)
+      const again = index === "_id" ? { _id: "oat", count: 0 } : { count: 0, code: "o" }
+      assert.deepEqual(
+        [yield* shop.mutate(bodyOf(addOrName(again))), shop.counts.lost],
+        [index, lost]
+      )
+    })
+  )
+
+  long(test)(
+    `[PG87] a failure that follows from a wrongly guessed ${index} is no outcome, also after a pause`,
+    inShop(function* (shop) {
+      yield* beginStreak(shop, [milk])
+      const [hasGuessed, mayEnd] = [Latch.makeUnsafe(), Latch.makeUnsafe()]
+      const calling = yield* Effect.forkChild(
+        shop.mutate(function* () {
+          const result = yield* addOrName(document)
+          yield* Effect.andThen(hasGuessed.open, mayEnd.await)
+          return result === "added" ? yield* new Denied() : result
+        })
+      )
+      yield* hasGuessed.await
+      yield* shop.stored.update("tea", { set: { count: 1 } })
+      yield* mayEnd.open
+      assert.equal(yield* Fiber.join(calling), index)
+    })
+  )
+}
+
+long(test)(
+  "[PG87] a key that has an outcome takes effect once, also if both of its calls pass the first check",
+  inShop(function* (shop) {
+    yield* beginStreak(shop)
+    const call = shop.mutate(next, { idempotencyKey: "once" })
+    assert.deepEqual([...(yield* many(3, call)), yield* call], [1, 1, 1, 1])
+    shop.counts.lost = 0
+
+    const [hasRun, mayEnd] = [Latch.makeUnsafe(), Latch.makeUnsafe()]
+    let isFirst = true
+    const slow = shop.mutate(
+      function* () {
+        if (isFirst) yield* ((isFirst = false), Effect.andThen(hasRun.open, items.get("none")))
+        return yield* next()
+      },
+      { idempotencyKey: "twice" }
+    )
+    shop.faults.beforeLoad = mayEnd.await
+    const first = yield* Effect.forkChild(slow)
+    yield* hasRun.await
+    assert.equal(yield* slow, 2)
+    yield* mayEnd.open
+    assert.deepEqual([yield* Fiber.join(first), shop.counts.lost], [2, 1])
+    assert.equal(yield* shop.mutate(next), 3)
+  })
+)
+
+test(
+  "[PG88] nobody waits for a mutation that loads, and its second run finds the cache filled",
+  inShop(function* (shop) {
+    yield* beginStreak(shop, [milk])
+    const mayLoad = Latch.makeUnsafe()
+    shop.faults.beforeLoad = mayLoad.await
+    const loading = yield* Effect.forkChild(
+      shop.mutate(function* () {
+        return [yield* next(), (yield* items.getOrFail("milk")).count]
+      })
+    )
+    yield* until(() => shop.counts.loads > 0)
+    assert.deepEqual([yield* shop.mutate(next), yield* shop.mutate(next)], [1, 2])
+    yield* mayLoad.open
+    assert.deepEqual(yield* Fiber.join(loading), [3, 7])
+    assert.deepEqual([runs, shop.counts], [4, { loads: 1, committed: 3, lost: 0 }])
+  })
+)
+
+long(test)(
+  "[PG88] a mutation that loads on an idle node runs once",
+  inShop(function* (shop) {
+    yield* beginStreak(shop, [milk])
+    yield* shop.mutate(function* () {
+      return [yield* next(), (yield* items.getOrFail("milk")).count]
+    })
+    assert.deepEqual([runs, shop.counts], [1, { loads: 1, committed: 1, lost: 0 }])
+  })
+)
+
+function* take() {
+  const taken = yield* items.findOneAndDelete({ code: { $gte: "1" } }, { sort: [["code", 1]] })
+  return Option.getOrThrow(taken)._id
+}
+
+long(test)(
+  "[PG89] a queue's head stays in the cache while its collection changes",
+  inShop(function* (shop) {
+    const codes = Arr.range(100, 139).map(String)
+    yield* beginStreak(
+      shop,
+      codes.map((code) => ({ _id: code, code, count: 0 }))
+    )
+    assert.deepEqual(yield* Effect.replicateEffect(shop.mutate(take), 30), codes.slice(0, 30))
+    yield* shop.stored.add({ _id: "early", code: "1", count: 0 })
+    yield* shop.stored.update("130", { set: { code: "2" } })
+    assert.deepEqual(yield* Effect.replicateEffect(shop.mutate(take), 2), ["early", "131"])
+    assert.isAtMost(shop.counts.loads, 6)
+  })
+)
+
+for (const seed of Arr.range(1, Number(process.env["RUNS"] ?? 2)))
+  long(test)(
+    `[PG86] [PG87] [PG88] [PG89] random mutations end as in a serial order, seed ${seed}`,
+    inShop(function* (shop, { url }) {
+      yield* checkSlots(shop, url, seed)
+      assert.isAbove(Math.min(...Object.values(shop.counts)), 0)
+    })
+  )
+
+long(test)(
+  "[PG87] the random mutations find a commit that does not verify its unique keys",
+  inShop(function* (shop, { url }) {
+    const { probe } = Table.prototype
+    const spy = vi.spyOn(Table.prototype, "probe").mockImplementation(function (
+      this: Table,
+      range
+    ) {
+      const request = probe.call(this, range)
+      return request.index === 0 ? request : { ...request, range: { from: "", to: "" } }
+    })
+    onTestFinished(() => spy.mockRestore())
+    const exit = yield* Effect.exit(checkSlots(shop, url, 1))
+    assert.match(String(Exit.isFailure(exit) && exit.cause), /seed 1, write \d+: expected/)
+  })
+)
