@@ -214,7 +214,7 @@ export const make = <const Name extends string, S extends Schema.Codec<unknown, 
       throw new TypeError(
         `withdraw of the queue ${name} takes the id that offer has got or returned`
       )
-    return Withdrawals.withdraw(name, id, "withdraw")
+    return Withdrawals.withdraw(name, id)
   })
   const consume = (
     handler: (value: unknown, info: JobInfo) => unknown,

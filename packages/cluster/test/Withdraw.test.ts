@@ -5,6 +5,7 @@ import { Effect, Latch, Schema } from "effect"
 import { simulated } from "../../harness/simulated.ts"
 import { checkpoint, Queue, transact } from "../src/index.ts"
 import { Jobs } from "../src/internal/collections.ts"
+import { followJobs } from "../src/internal/jobs/jobChanges.ts"
 import { onPostgres } from "../../harness/tags.ts"
 import { failureOf } from "./runners.ts"
 import { Customers, Mails, start, until } from "./withMutations.ts"
@@ -162,4 +163,16 @@ onPostgres(simulated)(
       )
       assert.include(log(), "offer its successor in its last transaction")
     })
+)
+
+simulated("[PG98] a job that replaces itself is only deleted and added", () =>
+  Effect.gen(function* () {
+    const next = Mails.offer("next", { id: "1", ifExists: "replace", delay: "1 hour" })
+    const { mutate, onNode } = yield* start(() => transact(() => Effect.asVoid(next)))
+    const kinds: Array<string> = []
+    yield* onNode(followJobs({ onChange: ({ kind }) => kinds.push(kind), onMissed: () => {} }))
+    yield* mutate(Mails.offer("first", { id: "1" }))
+    yield* until(() => kinds.lastIndexOf("added") > 0)
+    assert.deepEqual(kinds, ["added", "updated", "deleted", "added"])
+  })
 )

@@ -14,7 +14,6 @@ import type { OfferOptions } from "../../Queue.ts"
 import { hasConsumer } from "../attempts.ts"
 import { isTransient } from "../collections.ts"
 import { currentInstance, IsInActivity } from "../currentRun.ts"
-import { hashOf } from "../envelopes.ts"
 import * as Policy from "../flow/policy.ts"
 import { laneFieldsOf } from "../flow/upkeep.ts"
 import { writeAll } from "../inMutation.ts"
@@ -29,7 +28,7 @@ import {
 } from "../runners.ts"
 import type { Offer } from "./queueStore.ts"
 import { warnIfOther } from "./sharedIds.ts"
-import { freeId, withdraw } from "./withdrawals.ts"
+import { freeId, needsMutation } from "./withdrawals.ts"
 
 interface Options extends OfferOptions {
   readonly deduplicate?: "untilExecuted" | "untilRemoved" | undefined
@@ -56,7 +55,7 @@ export const offerAnywhere = Effect.fnUntraced(function* (
     ? laneFieldsOf(name, policy.groupOf?.(value), priority ?? undefined)
     : undefined
   if (write === undefined && givenId === undefined) yield* refuseInBody(name)
-  if (ifExists === "replace") yield* withdraw(name, givenId!, "replace")
+  if (write === undefined && ifExists === "replace") yield* needsMutation("replace", name)
   const runner = yield* write === undefined
     ? runnerOutsideMutation(context, name)
     : runnerOfMutation
@@ -103,17 +102,19 @@ const refuseInBody = Effect.fnUntraced(function* (name: string) {
     )
 })
 
-/** If the queue already has a job with this id, the offer has no effect. */
+/** If the queue already has a job with this id, the offer replaces it or has no effect. */
 const addTo = (write: DbWrite["Service"], { context, operationsOfOffer }: Runner, offer: Offer) =>
-  Effect.flatMap(operationsOfOffer(offer), (operations) =>
-    Effect.catchTag(writeAll(write, operations), "ConditionFailed", () =>
-      Effect.flatMap(freeId(write, hashOf(offer.name, offer.id)), (isFree) =>
+  Effect.flatMap(operationsOfOffer(offer), (operations) => {
+    const adding = writeAll(write, operations)
+    if (offer.ifExists === "replace") return Effect.andThen(freeId(write, offer), adding)
+    return Effect.catchTag(adding, "ConditionFailed", () =>
+      Effect.flatMap(freeId(write, offer), (isFree) =>
         isFree
-          ? writeAll(write, operations)
+          ? adding
           : Effect.setContext(warnIfOther(Context.get(context, Database), offer), context)
       )
     )
-  )
+  })
 
 /** The id keeps a repetition from adding a second job. */
 const addAtOnce = (

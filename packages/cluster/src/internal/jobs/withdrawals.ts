@@ -6,8 +6,14 @@ import * as Effect from "effect/Effect"
 import { type Job, Jobs } from "../collections.ts"
 import { hashOf } from "../envelopes.ts"
 import { CurrentJob } from "./currentJob.ts"
+import type { Offer } from "./queueStore.ts"
 
-const refuse = (issue: string) => Effect.die(new Error(issue))
+export const needsMutation = (verb: "withdraw" | "replace", name: string) =>
+  Effect.die(
+    new Error(
+      `only a mutation can ${verb} a job of the queue ${name}; do that there, in a consumer, or in a block of transact`
+    )
+  )
 
 const isRunBy = (own: Job | undefined, { _id, claim }: Job) =>
   own?._id === _id && own.claim === claim
@@ -15,13 +21,18 @@ const isRunBy = (own: Job | undefined, { _id, claim }: Job) =>
 /** The transactions that have deleted the job in which they run. */
 export const replacesOwnJob = new WeakSet<DbWrite["Service"]>()
 
-/** A withdrawn job may keep its document until its attempt ends. Deletes that, if so, to make room for an offer. */
-export const freeId = Effect.fnUntraced(function* (write: DbWrite["Service"], id: string) {
+/**
+ * Deletes the job with the id of `offer`, if the offer replaces it, or if it is withdrawn and only waits for the end of
+ * its attempt. A replaced job is not marked as withdrawn first, because an engine would store that change too (PG98).
+ */
+export const freeId = Effect.fnUntraced(function* (write: DbWrite["Service"], offer: Offer) {
+  const id = hashOf(offer.name, offer.id)
   const context = yield* Effect.context<never>()
   const stored = (yield* Context.getUnsafe(context, DbRead).get(Jobs, id))?.document as
     | Job
     | undefined
-  if (stored?.isWithdrawn !== true) return false
+  if (stored === undefined) return false
+  if (stored.isWithdrawn !== true && offer.ifExists !== "replace") return false
   yield* Effect.orDie(write(Jobs, { _tag: "DeleteDocument", collection: Jobs.collection, id }))
   const own = Context.get(context, CurrentJob)
   if (isRunBy(own, stored)) {
@@ -32,17 +43,10 @@ export const freeId = Effect.fnUntraced(function* (write: DbWrite["Service"], id
 })
 
 /** Deletes the job, so that its id is free, and a worker that has it loses its claim. False if it had completed. */
-export const withdraw = Effect.fnUntraced(function* (
-  name: string,
-  id: string,
-  purpose: "withdraw" | "replace"
-) {
+export const withdraw = Effect.fnUntraced(function* (name: string, id: string) {
   const context = yield* Effect.context<never>()
   const write = Context.getOrUndefined(context, DbWrite)
-  if (write === undefined)
-    return yield* refuse(
-      `only a mutation can ${purpose} a job of the queue ${name}; do that there, in a consumer, or in a block of transact`
-    )
+  if (write === undefined) return yield* needsMutation("withdraw", name)
   const place = { collection: Jobs.collection, id: hashOf(name, id) }
   const stored = yield* Context.getUnsafe(context, DbRead).get(Jobs, place.id)
   if (stored === undefined) return false
