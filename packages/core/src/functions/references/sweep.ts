@@ -3,13 +3,19 @@
  *
  * Each commit changes some documents that refer to a remainder, and adds the remainders that follow from that. It names
  * the revisions that it has read, so a former leader does no harm. The deepest remainder comes first, which keeps them few.
+ *
+ * On an engine, a step pays for its round trips whatever its size. So it reads the documents for several such commits,
+ * and proposes those together (PG96).
  */
+import * as Arr from "effect/Array"
+import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import { runRead } from "@distri/store/apply/conflicts"
 import { dryRun } from "@distri/store/apply/Draft"
 import type { Batch, Read, SingleOperation } from "@distri/store/command/Command"
-import { batchMax, pageMax } from "@distri/store/command/Limits"
+import { batchMax, pageMax, selectionMaxBytes } from "@distri/store/command/Limits"
 import { isConflict } from "@distri/store/command/retries"
+import * as Base from "@distri/store/state/Base"
 import * as Tree from "@distri/store/tree/Tree"
 import { declaredFieldsOf } from "../../database/collection/internal/schemaFields.ts"
 import { stepOf } from "../../database/collection/internal/upgrades/Step.ts"
@@ -17,11 +23,24 @@ import type { Edge } from "../../database/node/internal/references.ts"
 import { leaderTask } from "../../log/leaderTask.ts"
 import { getStored, noCorrection, scan, type Source, sourceOf } from "../stored/scan.ts"
 import type { Host } from "../Host.ts"
-import { edgesTo, findReferrers, goneWith, missingOf, referring, writeFor } from "./edges.ts"
+import {
+  edgesTo,
+  findReferrers,
+  goneWith,
+  missingOf,
+  type Referrer,
+  referring,
+  writeFor
+} from "./edges.ts"
 import { orphansAt } from "./orphans.ts"
 import * as Storage from "./storage.ts"
 
 const { collection: own } = Storage.Cascades
+
+/** The writes of one commit, apart from the delete of its remainder. */
+const writesMax = batchMax - 1
+/** Most of a step on an engine is a wait for its server, which does not load this node. */
+const engineWeight = 1 / 3
 
 /** Never ends. */
 export const sweep = (host: Host) => {
@@ -33,14 +52,15 @@ export const sweep = (host: Host) => {
     if (id === Storage.markerId) return (yield* isReady) ? yield* finish(host) : { afterMs: 500 }
     const remainder = (yield* getStored(source, own, id))?.document as Storage.Remainder | undefined
     if (remainder === undefined) return {}
-    const room = rooms.get(id) ?? batchMax - 1
+    const roomMax = roomMaxOf(source, remainder)
+    const room = rooms.get(id) ?? roomMax
     const shrink = Effect.sync(() => rooms.set(id, Math.max(room >> 1, 2)))
-    const changed = yield* Effect.tapError(workOff(host, source, remainder, room), (error) =>
-      Object(error)._tag === "TooLarge" ? shrink : Effect.void
+    const changed = yield* Effect.tapCause(workOff(host, source, remainder, room), (cause) =>
+      ["TooLarge", "LimitReached"].includes(Object(Cause.squash(cause))._tag) ? shrink : Effect.void
     )
-    if (2 * room < batchMax) rooms.set(id, 2 * room)
+    if (2 * room <= roomMax) rooms.set(id, 2 * room)
     else rooms.delete(id)
-    return { changed }
+    return { changed, weight: host.isExternal ? engineWeight : 1 }
   })
   return leaderTask({
     name: "a cascade",
@@ -58,6 +78,16 @@ export const sweep = (host: Host) => {
         : `a cascade is under way; this node has changed ${changed} documents so far`,
     reset: () => rooms.clear()
   })
+}
+
+/** The most writes of a step. An engine loads whole documents, so large ones make it smaller (PG99). */
+const roomMaxOf = ({ host, state }: Source, remainder: Storage.Remainder) => {
+  if (!host.isExternal) return writesMax
+  const rooms = edgesTo(host.references, remainder).map(({ from }) => {
+    const kept = Storage.keptIn(state, from.collection)
+    return kept ? Math.floor((selectionMaxBytes * Base.size(kept)) / kept.bytes) : Infinity
+  })
+  return Math.max(writesMax, Math.min(pageMax, ...rooms))
 }
 
 /** Whether another write has changed what a commit had read. */
@@ -141,31 +171,50 @@ const workOff = Effect.fnUntraced(function* (
   // An id that nothing referred to may be in use again.
   const values = yield* missingOf(source, remainder)
   const reads = yield* counted(source, { collection, filter: { [key]: { $in: values } } })
-  const operations: Array<SingleOperation> = []
+  const batches: Array<Array<SingleOperation>> = [[]]
   const changed = new Set<string>()
   let isDone = true
   for (const edge of values.length > 0 ? edges : []) {
     if (edge.onDelete === "refuse") continue
-    const limit = room - operations.length - keysOf(host, edge)
+    const limit = room - batches.flat().length - keysOf(host, edge)
     const found = limit > 0 ? yield* findReferrers(source, edge, values, limit) : []
     const nameOf = ({ _id }: { readonly _id: string }) => `${edge.from.collection}/${_id}`
     // One commit cannot name the same revision twice.
     const fresh = found.filter(({ document }) => !changed.has(nameOf(document)))
-    isDone &&= found.length < limit && fresh.length === found.length
-    for (const referrer of fresh) {
-      changed.add(nameOf(referrer.document))
-      operations.push({ ...writeFor(edge, referrer, values), ifRev: referrer.stored.rev })
+    for (const { document } of fresh) changed.add(nameOf(document))
+    for (const chunk of Arr.chunksOf(fresh, writesMax - keysOf(host, edge))) {
+      const writes = writesFor(host, edge, chunk, { ...remainder, values })
+      if (batches.at(-1)!.length + writes.length > writesMax) batches.push([])
+      batches.at(-1)!.push(...writes)
     }
-    const deleted = edge.onDelete === "cascade" ? fresh.map(({ document }) => document) : []
-    for (const gone of goneWith(host.references, edge.from.collection, deleted))
-      operations.push(...Storage.addRemainders(gone, host.newId(), remainder))
+    // The counts that end a remainder hold only before the first commit. After several, the next step ends it.
+    isDone &&= found.length < limit && fresh.length === found.length && batches.length === 1
     if (isDone) reads.push(...(yield* counted(source, referring(edge, values))))
   }
-  if (isDone) operations.push({ _tag: "DeleteDocument", collection: own, id: remainder._id })
-  yield* commit(host, { operations, reads: isDone ? reads : reads.slice(0, 1) })
+  if (isDone) batches[0]!.push({ _tag: "DeleteDocument", collection: own, id: remainder._id })
+  const commits = batches.map((operations) =>
+    commit(host, { operations, reads: isDone ? reads : reads.slice(0, 1) })
+  )
+  yield* commits.length === 1 ? commits[0]! : Effect.all(commits, { concurrency: "unbounded" })
   if (isDone) yield* warnOfDangling(source, { ...remainder, values })
   return changed.size
 })
+
+/** Changes `referrers`, and adds the remainders that follow from that. One commit must hold all of these (RF6). */
+const writesFor = (
+  host: Host,
+  edge: Edge,
+  referrers: ReadonlyArray<Referrer>,
+  remainder: Storage.Remainder
+): Array<SingleOperation> => {
+  const deleted = edge.onDelete === "cascade" ? referrers.map(({ document }) => document) : []
+  return [
+    ...referrers.map((it) => ({ ...writeFor(edge, it, remainder.values), ifRev: it.stored.rev })),
+    ...goneWith(host.references, edge.from.collection, deleted).flatMap((gone) =>
+      Storage.addRemainders(gone, host.newId(), remainder)
+    )
+  ]
+}
 
 /** How many remainders a step along `edge` may add. */
 const keysOf = ({ references }: Host, { from }: Edge) =>
