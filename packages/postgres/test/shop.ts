@@ -117,12 +117,14 @@ const start = Effect.fnUntraced(function* (
     bodies.includes(body) ? bodies.indexOf(body) : bodies.push(body) - 1
   type CallOptions = Parameters<typeof client.call>[2]
   return {
+    client,
     counts,
     faults,
     schema,
     logged,
     nodes,
     paced,
+    schema,
     stored,
     database: Context.get(nodes[0]!, Database),
     /** These return the result, or the tag of the error. */
@@ -140,7 +142,7 @@ const start = Effect.fnUntraced(function* (
 })
 
 export type Shop = Effect.Success<ReturnType<typeof start>>
-type Options = Pick<CloudNodeOptions, "databaseLimits"> & {
+type Options = Pick<CloudNodeOptions, "collections" | "databaseLimits"> & {
   readonly size?: number
   readonly resident?: ReadonlyArray<string>
 }

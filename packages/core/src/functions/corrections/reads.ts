@@ -138,7 +138,8 @@ export const correctionFor = (
           differences: (field) => cleared(field) ?? upgrades?.differences(field),
           apply: upgrades
             ? (stored) => Effect.flatMap(upgraded(definition, stored), correct)
-            : correct
+            : correct,
+          preload: (page) => orphans.preload(definition, page)
         }
       })
   )

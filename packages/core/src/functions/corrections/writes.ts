@@ -21,7 +21,7 @@ import { suppliedBy } from "../../database/collection/internal/upgrades/supplied
 import type { DbError, DbOperation } from "../DbWrite.ts"
 import type { Orphans } from "../references/orphans.ts"
 import { keptIn } from "../references/storage.ts"
-import { getStored, pathsOf, type Source } from "../stored/scan.ts"
+import { getStored, pathsOf, preload, type Source } from "../stored/scan.ts"
 import { upgraded } from "../stored/upgraded.ts"
 import { collect, correctionFor, orphansOf, type Reading } from "./reads.ts"
 
@@ -111,8 +111,11 @@ const storeCorrections = Effect.fnUntraced(function* (steps: Steps, write: Write
   const shown = state ? yield* steps.readerOf(state).find(definition, read) : []
   const matches = [...(yield* peek(steps.source(), write)), ...shown]
   const orphans = yield* orphansOf(steps, definition)
+  const ids = matches.map(({ document }) => document._id)
+  yield* preload(steps.source(), read.collection, ids)
+  if (orphans) yield* orphans.preload(definition, matches)
   let count = 0
-  for (const id of new Set(matches.map(({ document }) => document._id))) {
+  for (const id of new Set(ids)) {
     // The cascade of an earlier correction may have changed it.
     const stored = yield* getStored(steps.source(), read.collection, id)
     const needed = stored && (yield* correctionOf(write, stored, orphans))

@@ -9,7 +9,7 @@ import type { Read, SingleOperation } from "@distri/store/command/Command"
 import type { Document } from "@distri/store/value/Value"
 import type { Any } from "../../database/collection/Collection.ts"
 import type { Edge } from "../../database/node/internal/references.ts"
-import type { Source } from "../stored/scan.ts"
+import { preload, type Source } from "../stored/scan.ts"
 import { edgesTo, findReferrers, goneWith, referring, writeFor } from "./edges.ts"
 import { begin, Cascades, type Gone, valuesMax } from "./storage.ts"
 
@@ -95,6 +95,8 @@ const follow = Effect.fnUntraced(function* (steps: Steps, edge: Edge, gone: Gone
   used.bytes = bytes
   used.documents += all.size
   used.searches += chunks.length
+  if (reads.length > chunks.length)
+    yield* preload(steps.source(), edge.from.collection, [...all.keys()])
   for (const read of reads) yield* steps.dependOn(edge.from, read)
   if (writes.length > 0) yield* steps.write(edge.from, writes)
   return [...all.values()]

@@ -104,6 +104,7 @@ const requireAll = Effect.fnUntraced(function* (
   yield* steps.followCascades()
   const orphans = yield* orphansAt(source)
   const visible = yield* steps.visibleIn(to)
+  if (orphans?.concern(to)) yield* orphans.preloadTargets(edge, ids)
   for (const id of ids) {
     const target = isId(id) ? yield* getTarget(source, edge, id) : undefined
     const exists =
@@ -222,6 +223,7 @@ const requireOrphans = Effect.fnUntraced(function* (
   values: ReadonlyArray<string>,
   steps: Steps
 ) {
+  yield* orphans.preload(from, referrers)
   for (const stored of referrers) {
     if ((yield* orphans.correct(from, stored)) === undefined) continue
     yield* steps.get(from.collection, stored.document._id)

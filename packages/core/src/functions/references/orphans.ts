@@ -13,9 +13,9 @@ import {
   varies
 } from "../../database/collection/internal/upgrades/differences.ts"
 import type { Edge } from "../../database/node/internal/references.ts"
-import type { Source } from "../stored/scan.ts"
+import { preload, type Source } from "../stored/scan.ts"
 import { upgraded } from "../stored/upgraded.ts"
-import { cleared } from "./clearing.ts"
+import { cleared, idsAt } from "./clearing.ts"
 import { getTarget, idsOf } from "./edges.ts"
 import { begunIn, Cascades, type Gone, names, recordsIn } from "./storage.ts"
 
@@ -43,6 +43,7 @@ export class Orphans {
 
   readonly #source: Source
   readonly #verdicts = new Map<string, boolean>()
+  readonly #preloaded = new Set<string>()
   readonly #deleted: ReadonlyArray<Gone>
 
   /** `deleted` has no remainder yet. */
@@ -77,6 +78,25 @@ export class Orphans {
       }
       return shown
     })
+  }
+
+  /** Lets an engine load the ancestors that `correct` will search, a level at a time (PG97). */
+  preload(definition: Any, all: ReadonlyArray<Stored>): Effect.Effect<void> {
+    if (!this.#source.host.isExternal) return Effect.void
+    const along = (edge: Edge) =>
+      this.preloadTargets(
+        edge,
+        all.flatMap(({ document }) => idsAt(document, edge.path))
+      )
+    return Effect.forEach(this.#edgesFrom(definition), along, { discard: true })
+  }
+
+  /** Like `preload`, for `isGone`. */
+  preloadTargets(edge: Edge, values: Iterable<string>): Effect.Effect<void> {
+    if (!this.#source.host.isExternal || edge.key !== "_id") return Effect.void
+    const seen = this.#preloaded
+    const ids = [...values].filter((id) => seen.size < seen.add(nameOf(edge, id)).size)
+    return preload(this.#source, edge.to.collection, ids, (found) => this.preload(edge.to, found))
   }
 
   /** Whether the document that `value` names along `edge` is being cascaded from, or is an orphan. */

@@ -1,11 +1,12 @@
 /** Keeps a new document from inheriting what referred to an earlier one with its id (RF9). */
+import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"
 import { DuplicateKey } from "@distri/store/command/Refusal"
 import type { Change } from "@distri/store/watch/Change"
 import type { Source } from "../stored/scan.ts"
 import { hasDependents } from "./edges.ts"
 import { type Notice, Notices } from "./notices.ts"
-import { Cascades, names, recordsIn } from "./storage.ts"
+import { Cascades, names, recordsIn, valuesMax } from "./storage.ts"
 
 export const addedIn = (changes: ReadonlyArray<Change>): Array<string> =>
   changes.flatMap(({ id, kind }) => (kind === "added" ? id : []))
@@ -31,9 +32,13 @@ export const findTaken = Effect.fnUntraced(function* (source: Source, addition: 
     ...notices.filter(({ kind }) => kind === "delete" || (kind === "unknown" && !isLoad))
   ]
   const place = { collection, key: "_id" }
-  for (const id of ids) {
-    const isDeleted = freed.has(id) || records.some((each) => names(each, place, id))
-    if (isDeleted && (yield* hasDependents(source, { ...place, values: [id] }))) return id
+  const deleted = ids.filter((id) => freed.has(id) || records.some((it) => names(it, place, id)))
+  // One search clears many ids. Halving finds the first that is taken.
+  const parts: Array<Array<string>> = Arr.chunksOf(deleted, valuesMax)
+  for (let values = parts.shift(); values !== undefined; values = parts.shift()) {
+    if (!(yield* hasDependents(source, { ...place, values }))) continue
+    if (values.length === 1) return values[0]
+    parts.unshift(...Arr.split(values, 2))
   }
   return undefined
 })

@@ -27,7 +27,7 @@ import {
   FindMatches,
   type Load
 } from "../../BulkEditServices.ts"
-import { addTogether, type Trace, writeEach } from "./loads.ts"
+import { addTogether, preloadFor, type Trace, writeEach } from "./loads.ts"
 import { editMatches } from "./operatorWrites.ts"
 import { describe } from "./storedTypes.ts"
 import { unpackAs } from "./unpack.ts"
@@ -126,6 +126,8 @@ const run = Effect.fnUntraced(function* (
     return yield* invalid(
       `a node has other upgrades of "${edit.collection}" than when the command began; finish the deploy`
     )
+  if (edit._tag === "Load" && node.host.isExternal)
+    yield* preloadFor(node.host, edit.collection, edit)
   const trace: Trace = { place: {}, absent: [], clashes: [] }
   let [runs, isStarved] = [0, false]
   const writing = Effect.gen(function* () {

@@ -13,6 +13,7 @@ import type { FunctionHost } from "../../../database/node/FunctionHost.ts"
 import { DbRead } from "../../../functions/DbRead.ts"
 import { DbWrite } from "../../../functions/DbWrite.ts"
 import { IsAwaited } from "../../../functions/references/awaited.ts"
+import { preload, sourceOf } from "../../../functions/stored/scan.ts"
 import type { Absent, Clash, Load } from "../../BulkEditServices.ts"
 import type { Edit } from "../../EditServices.ts"
 import { editOne, toAdd } from "./operatorWrites.ts"
@@ -23,6 +24,30 @@ export interface Trace {
   absent: Array<Absent>
   clashes: Array<Clash>
 }
+
+/** Lets an engine load together the documents that `writeEach` reads one by one: those of the batch, and their parents. */
+export const preloadFor = Effect.fnUntraced(
+  function* (host: FunctionHost, collection: string, { operations }: Load) {
+    const source = sourceOf(host)
+    yield* preload(
+      source,
+      collection,
+      operations.flatMap((each) => ("id" in each ? each.id : []))
+    )
+    const given = operations.flatMap((each) => {
+      if (each._tag === "AddDocument") return [each.document]
+      return each._tag === "UpdateDocument" ? [each.replace ?? each.set ?? {}] : []
+    })
+    for (const { path, to } of host.references.from(collection))
+      yield* preload(
+        source,
+        to.collection,
+        given.flatMap((each) => idsAt(each, path))
+      )
+  },
+  // The mutation reports an engine that is unavailable.
+  Effect.catchDefect(() => Effect.void)
+)
 
 /**
  * Adds all documents with one write, which needs far fewer reads of an engine. Returns false, and has changed nothing,

@@ -17,6 +17,7 @@ import { DbRead } from "../../../functions/DbRead.ts"
 import { DbWrite } from "../../../functions/DbWrite.ts"
 import type { Host } from "../../../functions/Host.ts"
 import type * as LocalMutations from "../../../functions/node/LocalMutations.ts"
+import { preload, sourceOf } from "../../../functions/stored/scan.ts"
 import { asSystem } from "../../../functions/System.ts"
 import { Migrate } from "../../DataServices.ts"
 
@@ -72,6 +73,7 @@ export const rewritePage = Effect.fnUntraced(function* (
       if (document !== each.document) outdated.push(id)
     }
   }
+  yield* preload(sourceOf(rewriter.host), collection, outdated)
   for (const ids of Arr.chunksOf(outdated, writesMax))
     yield* commit(yield* rewriter.runner, definition, ids, progress)
   for (const { id, issue } of progress.failed)
