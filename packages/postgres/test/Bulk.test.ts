@@ -11,8 +11,8 @@ import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import { vi } from "vitest"
 import { bodyOf } from "../../core/test/functions/mutations.ts"
-import { later, type Step } from "../../core/test/functions/referring.ts"
 import { Migrate } from "../../core/src/cloud/DataServices.ts"
+import { CascadedMax } from "../../core/src/functions/references/cascade.ts"
 import { Cascades, markerId } from "../../core/src/functions/references/storage.ts"
 import type { Postgres } from "../../harness/postgres/Postgres.ts"
 import { withSharedServer } from "../../harness/postgres/sharedServer.ts"
@@ -50,6 +50,9 @@ class Pins extends Collection.make("pins", {
 }) {}
 
 const options = { collections: [Orgs, Sites, Hits, Pins] }
+type Step = Effect.Effect<unknown, any, any>
+/** Leaves the whole cascade to the leader. */
+const later = (step: Step): Step => Effect.provideService(step, CascadedMax, 0)
 const sitesOf = (org: string, count: number, prefix = org) =>
   Arr.makeBy(count, (at) => ({ _id: `${prefix}${at}`, org, name: `${prefix}${at}` }))
 const hitsOf = (org: string, count: number, sites: number, prefix = org) =>
@@ -86,7 +89,10 @@ test(
         onConflict: "replace",
         awaited: []
       }
-      return shop.client.call(EditDocuments, { edit: Packed.encode(edit), isDryRun: false })
+      return shop.client.call(EditDocuments, {
+        edit: Packed.encode(edit as Fields),
+        isDryRun: false
+      })
     }
     const update = { _tag: "UpdateDocument", collection: "hits", upsert: true } as const
     yield* atMost(

@@ -21,7 +21,8 @@ import { suppliedBy } from "../../database/collection/internal/upgrades/supplied
 import type { DbError, DbOperation } from "../DbWrite.ts"
 import type { Orphans } from "../references/orphans.ts"
 import { keptIn } from "../references/storage.ts"
-import { getStored, pathsOf, preload, type Source } from "../stored/scan.ts"
+import { preload } from "../stored/preload.ts"
+import { getStored, pathsOf, type Source } from "../stored/scan.ts"
 import { upgraded } from "../stored/upgraded.ts"
 import { collect, correctionFor, orphansOf, type Reading } from "./reads.ts"
 

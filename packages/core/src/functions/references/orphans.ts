@@ -13,7 +13,8 @@ import {
   varies
 } from "../../database/collection/internal/upgrades/differences.ts"
 import type { Edge } from "../../database/node/internal/references.ts"
-import { preload, type Source } from "../stored/scan.ts"
+import { preload } from "../stored/preload.ts"
+import type { Source } from "../stored/scan.ts"
 import { upgraded } from "../stored/upgraded.ts"
 import { cleared, idsAt } from "./clearing.ts"
 import { getTarget, idsOf } from "./edges.ts"

@@ -5,7 +5,6 @@
  * The store finds the candidates, by the conditions for which that makes no difference. Each candidate is corrected,
  * and then tested against the whole filter.
  */
-import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"
 import type { Read } from "@distri/store/command/Command"
 import { pageMax } from "@distri/store/command/Limits"
@@ -16,7 +15,6 @@ import * as Sort from "@distri/store/query/Sort"
 import * as Base from "@distri/store/state/Base"
 import type { State, Stored } from "@distri/store/state/State"
 import * as Tree from "@distri/store/tree/Tree"
-import { isId } from "@distri/store/value/Canonical"
 import * as Work from "@distri/store/Work"
 import {
   type Differences,
@@ -82,7 +80,7 @@ export const pathsOf = (read: Read): Array<string> => [
 /** Visits at least the first `read.limit` matches after its cursor. If its order is affected, it visits all. */
 export const scan = Effect.fnUntraced(function* (
   { isForLog, run, state }: Source,
-  { apply, differences, preload: preloadFor }: Correction,
+  { apply, differences, preload }: Correction,
   read: Read,
   visit: Visit
 ): Effect.fn.Return<Scanned> {
@@ -105,7 +103,7 @@ export const scan = Effect.fnUntraced(function* (
   while (matched < enough) {
     const page = yield* run(() => find(collection, filter, state.time, size, order, after))
     if ("_tag" in page) return yield* die(page)
-    if (preloadFor) yield* preloadFor(page)
+    if (preload) yield* preload(page)
     for (const stored of page) {
       const shown = yield* apply(stored)
       examined += 1
@@ -140,25 +138,4 @@ export const getStored = (
     return stored !== undefined && stored.expiresMs > state.time ? stored : undefined
   }
   return collection.base === undefined ? Effect.succeed(get()) : run(get)
-}
-
-/** The documents that `preload` holds at a time. */
-const preloadMax = 250
-
-/**
- * Loads documents into an engine's cache, many per round trip, for code that will read them one by one (PG95). `visit`
- * gets those that exist. Does nothing for a single document, or for a collection in memory.
- */
-export const preload = (
-  { run, state }: Source,
-  name: string,
-  ids: ReadonlyArray<string>,
-  visit: (found: ReadonlyArray<Stored>) => Effect.Effect<void> = () => Effect.void
-): Effect.Effect<void> => {
-  const collection = ids.length > 1 ? Tree.get(state.collections, name) : undefined
-  if (collection?.base === undefined) return Effect.void
-  const load = (chunk: ReadonlyArray<string>) =>
-    run(() => chunk.flatMap((id) => Base.get(collection, id) ?? []))
-  const chunks = Arr.chunksOf(new Set(ids.filter(isId)), preloadMax)
-  return Effect.forEach(chunks, (chunk) => Effect.flatMap(load(chunk), visit), { discard: true })
 }
