@@ -31,6 +31,8 @@ export interface Options {
   readonly timeout: number
   /** Nodes keep their data on disk. */
   readonly hasData: boolean
+  /** The URL of a server that keeps the documents instead. */
+  readonly postgres?: string | undefined
   /** Ends once all nodes run this checkout. */
   readonly onlyUp: boolean
   /** The new client also tries writes of this language, which the earlier release lacks. Needs `onlyUp`. */

@@ -4,6 +4,7 @@ import * as Effect from "effect/Effect"
 import * as Runtime from "effect/Runtime"
 import { complain, parsed, wholeOf } from "../../../harness/commandLine.ts"
 import { newFolder } from "../../../harness/newFolder.ts"
+import * as Postgres from "../../../harness/postgres/Postgres.ts"
 import * as Release from "../../../harness/upgrade/Release.ts"
 import * as Report from "../../../harness/upgrade/Report.ts"
 import * as Upgrade from "./Upgrade.ts"
@@ -17,6 +18,7 @@ const help = `Upgrades a cloud from an earlier release to this checkout, node by
   --nodes N    how many nodes there are (3)
   --rounds N   how often all of it is done (1)
   --data       nodes keep their data on disk; default: in memory
+  --postgres   the documents are in a PostgreSQL server of the check's own
   --seconds N  how long the load goes on before the first replacement, and after each (10)
   --timeout N  seconds that a call may take before it counts as failed (60); a busy machine is slow
   --only-up    ends once all nodes run this checkout
@@ -50,6 +52,7 @@ const { positionals, values } = parsed({
     nodes: { type: "string", default: "3" },
     rounds: { type: "string", default: "1" },
     data: { type: "boolean", default: false },
+    postgres: { type: "boolean", default: false },
     seconds: { type: "string", default: "10" },
     timeout: { type: "string", default: "60" },
     "only-up": { type: "boolean", default: false },
@@ -76,6 +79,10 @@ if (
   complain(
     "--language3 needs an earlier release, and goes with none of --language2, --pinned and --rounds"
   )
+if (values.postgres && (values.data || values.pinned))
+  complain("--postgres goes with neither --data nor --pinned")
+if (values.postgres && Postgres.installed === undefined)
+  complain(`--postgres ${Postgres.notInstalled}`)
 const tries = values.language3 ? 3 : values.language2 ? 2 : undefined
 
 const say = (line: string) => void process.stdout.write(`${line}\n`)
@@ -97,7 +104,9 @@ const options = {
 const install = Effect.fnUntraced(function* (from: string) {
   const found = yield* Release.packagesIn(from)
   say(`install ${from}`)
-  return yield* Release.install(found, yield* newFolder, Upgrade.programs)
+  const driver = values.postgres ? ["effect", "@effect/platform-node", "@effect/sql-pg"] : []
+  const peers = driver.map((name) => `${name}@4.2.1`)
+  return yield* Release.install([...found, ...peers], yield* newFolder, Upgrade.programs)
 })
 
 let status = 1
@@ -106,6 +115,7 @@ const program = Effect.gen(function* () {
   return yield* Upgrade.run({
     ...options,
     earlier,
+    postgres: values.postgres ? (yield* Postgres.start()).url : undefined,
     later: Release.checkout(yield* newFolder, Upgrade.programs)
   })
 }).pipe(

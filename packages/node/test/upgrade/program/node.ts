@@ -29,6 +29,7 @@ const { values } = parseArgs({
     listen: { type: "string", default: "127.0.0.1:0" },
     seed: { type: "string", multiple: true, default: [] },
     data: { type: "string" },
+    postgres: { type: "string" },
     language: { type: "string" },
     /** The highest language of the earlier release. The node serves what this release has. */
     uses: { type: "string", default: "1" }
@@ -78,11 +79,17 @@ const Handlers = Layer.mergeAll(
 const functions = makeServed()
 const third = Number(values.uses) >= 3 ? (await import("./thirdRelease.ts")).served : undefined
 
+/** In an installed release, and in the checkout, where this package does not depend on it. */
+const [installed, inCheckout] = ["@distri/postgres", "../../../../postgres/src/index.ts"]
+const postgres = values.postgres && (await import(installed).catch(() => import(inCheckout)))
+const engine = postgres && postgres.PostgresEngine.layer({ url: values.postgres })
+
 const Node = CloudNode.layer(Services.add(...functions.services, ...(third?.services ?? [])), {
   listen: values.listen,
   seeds: values.seed,
   cluster,
   data: values.data,
+  ...(engine && { engine }),
   ...(values.language !== undefined && { language: Number(values.language) }),
   collections: [Marks, Counters, Notes]
 }).pipe(
