@@ -1,9 +1,10 @@
 /** The mutation of the workload, which every node serves. */
 import { db } from "@distri/core/functions/Db"
 import * as Mutation from "@distri/core/functions/Mutation"
+import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
-import { Counters } from "./collections.ts"
+import { Counters, Marks } from "./collections.ts"
 
 /** Returns the new count. */
 export class Increment extends Mutation.make("Increment", {
@@ -11,9 +12,15 @@ export class Increment extends Mutation.make("Increment", {
   success: Schema.Int
 }) {}
 
-/** It writes what it has read, so a conflict that goes unnoticed loses an increment. */
+/**
+ * It writes what it has read, so a conflict that goes unnoticed loses an increment. Only the first call for a counter
+ * can add its mark, so on PostgreSQL the others guess wrongly (PG87).
+ */
 export const layer = Increment.toLayer(function* ({ key }) {
-  const count = (Option.getOrUndefined(yield* db(Counters).get(key))?.count ?? 0) + 1
-  yield* db(Counters).update(key, { set: { count } }, { upsert: true })
-  return count
+  const { count = 0, isMarked = false } = Option.getOrUndefined(yield* db(Counters).get(key)) ?? {}
+  const isFirst = yield* Effect.isSuccess(db(Marks).add({ counter: key }))
+  if (isFirst === isMarked)
+    return yield* Effect.die(`the mark of ${key} disagrees with its counter`)
+  yield* db(Counters).update(key, { set: { count: count + 1, isMarked: true } }, { upsert: true })
+  return count + 1
 })

@@ -9,7 +9,7 @@ import { Random } from "../../../../simulation/src/random/Random.ts"
 import * as DistriNode from "../../../src/DistriNode.ts"
 import { layer as relayed, type Routes } from "../../../../harness/relay/RelayedTransport.ts"
 import type { Auditor } from "./Auditor.ts"
-import { Counters, Registers, Tokens } from "./collections.ts"
+import { Counters, Marks, Registers, Tokens } from "./collections.ts"
 import type { Tally } from "./Tally.ts"
 import * as Watcher from "./Watcher.ts"
 import { Window } from "./Window.ts"
@@ -37,7 +37,7 @@ const keptMax = 3
 /** Creates what clients need, once there is a cloud. */
 const createAll = (client: Client["Service"]) =>
   Effect.forEach(
-    [Registers, Counters, Tokens],
+    [Registers, Counters, Marks, Tokens],
     (collection) => client.collection(collection as typeof Registers).create,
     { discard: true }
   ).pipe(Effect.retry(Schedule.spaced("500 millis")), Effect.orDie)

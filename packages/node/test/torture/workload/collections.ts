@@ -12,7 +12,17 @@ export class Registers extends Collection.make("registers", {
 }) {}
 
 export class Counters extends Collection.make("counters", {
-  document: Schema.Struct({ _id: Schema.String, count: Schema.Int })
+  document: Schema.Struct({
+    _id: Schema.String,
+    count: Schema.Int,
+    isMarked: Schema.optionalKey(Schema.Boolean)
+  })
+}) {}
+
+/** One for each counter that a mutation has changed. */
+export class Marks extends Collection.make("marks", {
+  document: Schema.Struct({ _id: Schema.String, counter: Schema.String }),
+  indexes: [{ name: "counter", keys: ["counter"], unique: true }]
 }) {}
 
 /** How often each token was added. More than once violates a guarantee. */
