@@ -1,7 +1,7 @@
 /** `pnpm check large`: a database far larger than the heap of its nodes. See `--help`. */
 import { Client, Collection } from "@distri/core"
 import { DistriNode } from "@distri/node"
-import { Effect, Fiber, Layer, Schema, Stream } from "effect"
+import { Duration, Effect, Fiber, Layer, Schema, Stream } from "effect"
 import assert from "node:assert/strict"
 import { execFile } from "node:child_process"
 import { statSync } from "node:fs"
@@ -16,14 +16,21 @@ const usage = `Two nodes with a heap of 256 MiB each, on a PostgreSQL server of 
 and reads all of it. While it goes on writing, it adds an index and takes a backup. Fails if a result is wrong, or if
 the heap of a node grows with the data.
 
-  pnpm check large [--documents 10000000]
+  pnpm check large [--documents 10000000] [--compare]
+
+--compare only fills the collection, and a second one with a tenth of the documents, in another schema. It then starts
+nodes on both in turn, and prints their start time, median latencies and memory.
 
 A million documents need about 1 GB of disk.`
 
 const print = (line: string) => process.stdout.write(`${line}\n`)
 
 const { values } = parseArgs({
-  options: { documents: { type: "string", default: "10000000" }, help: { type: "boolean" } }
+  options: {
+    documents: { type: "string", default: "10000000" },
+    compare: { type: "boolean" },
+    help: { type: "boolean" }
+  }
 })
 const size = Number(values.documents)
 if (values.help || !(size >= 10_000 && size % 10_000 === 0)) {
@@ -84,7 +91,7 @@ const makeStep =
       return result
     })
 
-const fillAndRead = Effect.fnUntraced(function* (step: ReturnType<typeof makeStep>) {
+const fill = Effect.fnUntraced(function* (step: ReturnType<typeof makeStep>, count: number) {
   const orders = (yield* Client).collection(Orders)
   yield* orders.create
   const add = (from: number) =>
@@ -93,10 +100,15 @@ const fillAndRead = Effect.fnUntraced(function* (step: ReturnType<typeof makeSte
       { timeout: "5 minutes" }
     )
   for (const tenth of upTo(10)) {
-    const starts = upTo(size / 1000).map((n) => (tenth * size) / 10 + 100 * n)
+    const starts = upTo(count / 1000).map((n) => (tenth * count) / 10 + 100 * n)
     const adding = Effect.forEach(starts, add, { concurrency: 40, discard: true })
-    yield* step(`filled ${((tenth + 1) * size) / 10}`, size / 10, adding)
+    yield* step(`filled ${((tenth + 1) * count) / 10}`, count / 10, adding)
   }
+})
+
+const fillAndRead = Effect.fnUntraced(function* (step: ReturnType<typeof makeStep>) {
+  yield* fill(step, size)
+  const orders = (yield* Client).collection(Orders)
   let read = 0
   const reading = Stream.runForEachArray(orders.stream({}, { limit: 1000 }), (page) =>
     Effect.sync(() => page.forEach((each) => assert.equal(each.document.text, order(read++).text)))
@@ -138,8 +150,62 @@ const backUp = (seed: string, file: string) =>
     return JSON.parse((await promisify(execFile)(process.execPath, args)).stdout)
   })
 
+const startServer = Postgres.start({ shared_buffers: "1GB", max_wal_size: "4GB" })
+
+const withClient = (seeds: ReadonlyArray<string>) =>
+  Effect.provide(Layer.provide(Client.layer({ seeds }), DistriNode.layer))
+
+const median = (values: ReadonlyArray<number>) =>
+  values.toSorted((a, b) => a - b)[values.length >> 1]!
+
+const timedMs = <A, E, R>(work: Effect.Effect<A, E, R>) =>
+  Effect.map(Effect.timed(work), ([time]) => Duration.toMillis(time))
+
+/** Starts a node on `count` documents, and calls it for random ones, one at a time. */
+const measureNode = Effect.fnUntraced(function* (url: string, count: number) {
+  const [startTime, { heap }] = yield* Effect.timed(startNode(url))
+  const latencies = yield* Effect.gen(function* () {
+    const orders = (yield* Client).collection(Orders)
+    const medianMs = (call: (id: string) => Effect.Effect<unknown, unknown>) => {
+      const random = Effect.suspend(() => call(idOf(Math.floor(Math.random() * count))))
+      return Effect.map(Effect.replicateEffect(timedMs(random), 500), median)
+    }
+    return {
+      "get, ms": yield* medianMs((id) => orders.get(id)),
+      "find 20, ms": yield* medianMs((id) =>
+        orders.find({ filter: { _id: { $gte: id } }, limit: 20 })
+      ),
+      "update, ms": yield* medianMs((id) => orders.update(id, { inc: { visits: 1 } }))
+    }
+  }).pipe(withClient([(yield* heap).address]))
+  const { aliveMiB, residentMiB } = yield* heap
+  const memory = { "live heap, MiB": aliveMiB, "resident memory, MiB": residentMiB }
+  return { "start, ms": Duration.toMillis(startTime), ...latencies, ...memory }
+}, Effect.scoped)
+
+const compare = Effect.gen(function* () {
+  const server = yield* startServer
+  const sides = [size / 10, size].map((count) => ({
+    count,
+    url: `${server.url}?schema=of_${count}`
+  }))
+  for (const { count, url } of sides)
+    yield* Effect.gen(function* () {
+      const { heap } = yield* startNode(url)
+      yield* fill(makeStep(Effect.all([heap])), count).pipe(withClient([(yield* heap).address]))
+    }).pipe(Effect.scoped)
+  yield* server.sql("checkpoint")
+  const round = Effect.forEach(sides, ({ count, url }) => measureNode(url, count))
+  const rounds = yield* Effect.replicateEffect(round, 5)
+  print(`medians of ${rounds.length} rounds, with ${size / 10} and ${size} documents:`)
+  for (const name of Object.keys(rounds[0]![0]!)) {
+    const [few, many] = [0, 1].map((side) => median(rounds.map((each: any) => each[side][name])))
+    print(`${name}: ${few!.toFixed(2)}, ${many!.toFixed(2)} (${(many! / few!).toFixed(2)}x)`)
+  }
+})
+
 const program = Effect.gen(function* () {
-  const server = yield* Postgres.start({ shared_buffers: "1GB", max_wal_size: "4GB" })
+  const server = yield* startServer
   const nodes = yield* Effect.forEach([1, 2], () => startNode(server.url))
   const heaps = Effect.forEach(nodes, ({ heap }) => heap)
   const seeds = (yield* heaps).map(({ address }) => address)
@@ -163,9 +229,9 @@ const program = Effect.gen(function* () {
     assert.equal(yield* orders.count({ shop: 7 }), left)
     const counting = orders.count({ shop: { $gte: 0 } }, { timeout: "5 minutes" })
     assert.equal(yield* step("counted by the index", size, counting), size)
-  }).pipe(Effect.scoped, Effect.provide(Layer.provide(Client.layer({ seeds }), DistriNode.layer)))
+  }).pipe(Effect.scoped, withClient(seeds))
   const [disk] = yield* server.sql("select pg_size_pretty(pg_database_size('postgres')) as size")
   print(`passed: ${size} documents, ${disk!["size"]} in PostgreSQL`)
 })
 
-DistriNode.runMain(Effect.scoped(program))
+DistriNode.runMain(Effect.scoped(values.compare ? compare : program))

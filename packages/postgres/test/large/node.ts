@@ -10,6 +10,7 @@ export interface Heap {
   readonly address: string
   readonly aliveMiB: number
   readonly mostMiB: number
+  readonly residentMiB: number
 }
 
 const usedMiB = () => Math.round(getHeapStatistics().used_heap_size / 2 ** 20)
@@ -19,7 +20,8 @@ setInterval(() => (mostMiB = Math.max(mostMiB, usedMiB())), 50).unref()
 const program = Effect.flatMap(CloudNode, ({ address, halted }) => {
   process.on("message", () => {
     globalThis.gc!()
-    process.send!({ address, aliveMiB: usedMiB(), mostMiB } satisfies Heap)
+    const residentMiB = Math.round(process.memoryUsage.rss() / 2 ** 20)
+    process.send!({ address, aliveMiB: usedMiB(), mostMiB, residentMiB } satisfies Heap)
     mostMiB = 0
   })
   process.on("disconnect", () => process.exit())
