@@ -90,7 +90,7 @@ test(
         awaited: []
       }
       return shop.client.call(EditDocuments, {
-        edit: Packed.encode(edit as Fields),
+        edit: Packed.encode(edit as never),
         isDryRun: false
       })
     }
