@@ -85,11 +85,11 @@ const awaitReady = ({ child, ended }: Launched, gateway: string) =>
     return reply?.ok
   })
 
-const services: Record<Kind, any> = Api
+export const services: Record<Kind, any> = Api
 const { ids } = Model
 
 /** The collection of each table, and the `_id` of a row. The history has generated ids. */
-const collections: Record<Table, readonly [collection: any, idOf?: (row: Row) => string]> = {
+export const collections: Record<Table, readonly [collection: any, idOf?: (row: Row) => string]> = {
   item: [Model.Items, (row) => ids.item(row.i_id)],
   warehouse: [Model.Warehouses, (row) => ids.warehouse(row.w_id)],
   district: [Model.Districts, (row) => ids.district(row.w_id, row.d_id)],
