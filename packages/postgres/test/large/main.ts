@@ -173,7 +173,7 @@ const measureNode = Effect.fnUntraced(function* (url: string, count: number) {
     return {
       "get, ms": yield* medianMs((id) => orders.get(id)),
       "find 20, ms": yield* medianMs((id) =>
-        orders.find({ filter: { _id: { $gte: id } }, limit: 20 })
+        orders.read({ filter: { _id: { $gte: id } } }, { limit: 20 })
       ),
       "update, ms": yield* medianMs((id) => orders.update(id, { inc: { visits: 1 } }))
     }
