@@ -10,6 +10,7 @@ import { onTestFinished, vi } from "vitest"
 import { bodyOf, Denied, items, many } from "../../core/test/functions/mutations.ts"
 import { withSharedServer } from "../../harness/postgres/sharedServer.ts"
 import { long } from "../../harness/tags.ts"
+import { PageCache } from "../src/internal/pageCache.ts"
 import { Table } from "../src/internal/table.ts"
 import { inShop, type Shop, until } from "./shop.ts"
 import { checkSlots } from "./slotModel.ts"
@@ -222,7 +223,9 @@ long(test)(
       const request = probe.call(this, range)
       return request.index === 0 ? request : { ...request, range: { from: "", to: "" } }
     })
-    onTestFinished(() => spy.mockRestore())
+    // A page that was read ahead would leave few keys to guess.
+    const miss = vi.spyOn(PageCache.prototype, "get").mockReturnValue(undefined)
+    onTestFinished(() => [spy, miss].forEach((each) => each.mockRestore()))
     const exit = yield* Effect.exit(checkSlots(shop, url, 1))
     assert.match(String(Exit.isFailure(exit) && exit.cause), /seed 1, write \d+: expected/)
   })
