@@ -126,6 +126,16 @@ for (const [index, document] of [
 }
 
 long(test)(
+  "[PG87] an upsert does not guess that the unique key of its own document is free",
+  inShop(function* (shop) {
+    yield* beginStreak(shop, [milk])
+    const upsert = items.update("milk", { set: { count: 8, code: "m" } }, { upsert: true })
+    yield* shop.mutate(bodyOf(Effect.asVoid(upsert)))
+    assert.deepInclude(shop.counts, { committed: 1, lost: 0 })
+  })
+)
+
+long(test)(
   "[PG87] a key that has an outcome takes effect once, also if both of its calls pass the first check",
   inShop(function* (shop) {
     yield* beginStreak(shop)

@@ -116,8 +116,9 @@ export class Table implements Base.Source {
   }
 
   expectEmpty(range: KeyRange.KeyRange): void {
-    const { slot } = running()
-    if (slot === undefined) return
+    const { hasGuessed, slot } = running()
+    // An attempt that lacks a document will be repeated, and the key may be that document's own.
+    if (slot === undefined || hasGuessed) return
     const { node, number } = this.edition
     const cached = this.#index
       ? this.#pages.get(range, false, this.#version)
