@@ -11,6 +11,7 @@ import { bodyOf, Denied, items, many } from "../../core/test/functions/mutations
 import { withSharedServer } from "../../harness/postgres/sharedServer.ts"
 import { long } from "../../harness/tags.ts"
 import { PageCache } from "../src/internal/pageCache.ts"
+import { Run } from "../src/internal/run.ts"
 import { Table } from "../src/internal/table.ts"
 import { inShop, type Shop, until } from "./shop.ts"
 import { checkSlots } from "./slotModel.ts"
@@ -210,6 +211,23 @@ long(test)(
     yield* shop.stored.update("130", { set: { code: "2" } })
     assert.deepEqual(yield* Effect.replicateEffect(shop.mutate(take), 2), ["early", "131"])
     assert.isAtMost(shop.counts.loads, 6)
+  })
+)
+
+long(test)(
+  "[PG90] a write that checks many unique keys reads ahead for only a few",
+  inShop(function* (shop) {
+    yield* beginStreak(shop, [milk])
+    assert.equal(yield* shop.mutate(bodyOf(addOrName({ count: 0, code: "m" }))), "code")
+    const loads = vi.spyOn(Run.prototype, "takeWanted")
+    onTestFinished(() => loads.mockRestore())
+    const added = Arr.makeBy(90, (at) => ({ count: 0, code: `${at}` }))
+    assert.isNull(yield* shop.mutate(bodyOf(Effect.asVoid(items.addAll(added)))))
+    const requests = loads.mock.results.flatMap(({ value }) => value)
+    assert.isBelow(
+      requests.reduce((sum, { limit }) => sum + limit, 0),
+      1000
+    )
   })
 )
 

@@ -26,7 +26,7 @@ interface Plan {
   readonly keep: (loaded: Loaded) => CurrentPage
 }
 
-const readAheadOf = memoize((_: WrittenKeys) => new ReadAhead())
+const readAheadOf = memoize<WrittenKeys, ReadAhead>(() => new ReadAhead())
 
 /** The part of a forward page that lies in `range`, whose start it must cover. */
 const clip = ({ entries, last, version }: CurrentPage, range: KeyRange.KeyRange): CurrentPage => ({
@@ -61,12 +61,19 @@ export class PageCache {
   }
 
   /** Call this before a load, so that the changes during it are recorded. `stale` is what `get` has returned. */
-  plan(range: KeyRange.KeyRange, limit: number, version: number, stale?: CurrentPage): Plan {
+  plan(
+    range: KeyRange.KeyRange,
+    limit: number,
+    version: number,
+    stale: CurrentPage | undefined,
+    mayReadAhead: boolean
+  ): Plan {
     const written = this.#follow()
     const reverse = limit < 0
     const readAhead = written && readAheadOf(written)
     const isShort = !reverse && range.to !== undefined && stale === undefined
-    const isAhead = isShort && limit <= readAheadMax && readAhead?.isWorthwhile === true
+    const isAhead =
+      mayReadAhead && isShort && limit <= readAheadMax && readAhead?.isWorthwhile === true
     const loaded = isAhead ? KeyRange.onwards(range) : range
     // The head of a queue would otherwise need a load for each entry.
     const least = isAhead ? readAheadMax : stale === undefined ? 0 : pageMin

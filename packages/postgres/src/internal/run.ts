@@ -65,6 +65,11 @@ export class Run {
     return this.#passing.size === 0 && !this.hasGuessed && !this.isTooOld
   }
 
+  /** The requests that its next load has so far. */
+  get wantedCount(): number {
+    return this.#wanted.size
+  }
+
   find(key: string): Request | undefined {
     return this.#passing.get(key) ?? this.#kept.get(key)
   }

@@ -73,6 +73,9 @@ const vectorPageMaxBytes = 512 * 1024
 /** A longer scan would push other pages out of the cache. */
 const currentMax = 1000
 
+/** Only the first requests of a load read ahead, because their benefit is not known before it ends. */
+const readAheadRequestsMax = 2
+
 /** A count up to here is quick. A longer one must not delay other requests (`loader.ts`). */
 export const quickCountMax = 10_000
 const countMax = 2 ** 31 - 1
@@ -273,14 +276,18 @@ export class Table implements Base.Source {
 
   /** Like `#loadPage`, but what a slot loads stays current, and then serves all reads (`pageCache.ts`). */
   #loadCurrent(kind: Request["kind"], range: KeyRange.KeyRange, limit: number) {
-    const { slot } = running()
+    const run = running()
+    const { slot } = run
     const current = this.#pages.get(range, limit < 0, this.#version)
     const isUsedUp = current?.entries.length === 0 && current.last !== undefined
     const known = slot?.guesses.has(this, range) ? emptyPage : isUsedUp ? undefined : current
     if (known !== undefined) return () => asLoaded(known)
     if (slot === undefined || kind !== Kind.page) return this.#loadPage(kind, range, limit)
 
-    const plan = this.#pages.plan(range, limit, this.#version, current)
+    // A later attempt takes the answer that an earlier one has asked for.
+    const isAsked = run.find(this.#keyOf(run, kind, range, limit)) !== undefined
+    const mayReadAhead = !isAsked && run.wantedCount < readAheadRequestsMax
+    const plan = this.#pages.plan(range, limit, this.#version, current, mayReadAhead)
     const load = this.#loadPage(kind, plan.range, plan.limit)
     return () => {
       const page = load()
