@@ -10,8 +10,11 @@ import { onTestFinished, vi } from "vitest"
 import { bodyOf, Denied, items, many } from "../../core/test/functions/mutations.ts"
 import { withSharedServer } from "../../harness/postgres/sharedServer.ts"
 import { long } from "../../harness/tags.ts"
+import * as Engine from "../src/internal/engine.ts"
+import * as Groups from "../src/internal/groups.ts"
 import { PageCache } from "../src/internal/pageCache.ts"
 import { Run } from "../src/internal/run.ts"
+import * as Server from "../src/internal/server.ts"
 import { Table } from "../src/internal/table.ts"
 import { inShop, type Shop, until } from "./shop.ts"
 import { checkSlots } from "./slotModel.ts"
@@ -230,6 +233,23 @@ long(test)(
     )
   })
 )
+
+long(test)("[PG86] an engine that has stopped offers no slots", function* ({ url }) {
+  vi.useFakeTimers({ toFake: ["Date"] })
+  onTestFinished(() => void vi.useRealTimers())
+  const { commit, slots } = yield* Engine.make(
+    yield* Server.open({ url, schema: "ends" }, "distri")
+  )
+  for (const collection of ["a", "b"]) {
+    const operation = { _tag: "CreateCollection", collection } as const
+    yield* commit([{ command: { language: 3, sender: { _tag: "System" }, operation } }])
+  }
+  assert.isTrue(slots.isOpen())
+  const awaitSlot = Effect.forkChild(slots.awaitSlot, { startImmediately: true })
+  const waiting = yield* Effect.scoped(Effect.andThen(Groups.make(commit, slots), awaitSlot))
+  for (const fiber of [waiting, yield* awaitSlot])
+    assert.deepEqual(fiber.pollUnsafe(), Exit.succeed(undefined))
+})
 
 for (const seed of Arr.range(1, Number(process.env["RUNS"] ?? 2)))
   long(test)(

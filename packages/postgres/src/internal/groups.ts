@@ -85,6 +85,7 @@ class Groups {
 
   stop(): void {
     this.#isStopped = true
+    this.#slots?.stop()
     for (const job of this.#jobs) job.resume(unknown)
   }
 

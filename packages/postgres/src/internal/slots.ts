@@ -66,6 +66,7 @@ export class Slots implements SerialOrder {
   readonly #distrust = new Distrust()
   #open: Batch | undefined
   #writing: Batch | undefined
+  #isStopped = false
 
   constructor(node: Node) {
     this.#node = node
@@ -74,6 +75,7 @@ export class Slots implements SerialOrder {
   readonly isOpen = () => this.#node.committer.nowMs() !== undefined || this.isCommitting()
 
   readonly awaitSlot = Effect.callback<ExternalSlot | undefined>((resume) => {
+    if (this.#isStopped) return resume(Effect.undefined)
     this.#waiters.add(resume)
     this.onDue()
     return Effect.sync(() => this.#waiters.delete(resume))
@@ -94,6 +96,15 @@ export class Slots implements SerialOrder {
   /** Ends the slots of paused mutations, because another commit comes first. */
   close(): void {
     this.#open = undefined
+  }
+
+  /** Ends all waits, because `next` will not be called again. */
+  stop(): void {
+    const batch = this.#open
+    this.#isStopped = true
+    this.close()
+    if (batch !== undefined) Deferred.doneUnsafe(batch.isCommitted, no)
+    for (const resume of this.#waiters) resume(Effect.undefined)
   }
 
   /** Runs the waiting mutations, and returns their commit, if they have left any entries. */
