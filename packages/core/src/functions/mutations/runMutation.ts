@@ -90,13 +90,16 @@ const beginExternal = (call: Call, slots: ExternalSlots): ReplyOrRetry => {
   const { context, id, node, position, retries } = call
   const { timeshare } = node.host
   const task = taskIn(context)
-  const serial = Effect.flatMap(
-    Effect.andThen(timeshare.enqueue(task, /* mayRest */ retries.rounds === 1), slots.awaitSlot),
-    (slot) =>
-      timeshare.within(
-        task,
-        Effect.suspend(() => beginSerial(call, slot))
-      )
+  const mayRest = retries.rounds === 1
+  const waiting = Effect.andThen(timeshare.enqueue(task, mayRest), slots.awaitSlot)
+  // Many calls pass the fair queue before the first has run, so their user may have become heavy since (FA2).
+  const serial: ReplyOrRetry = Effect.flatMap(waiting, (slot) =>
+    mayRest && timeshare.isOfHeavyUser(task)
+      ? serial
+      : timeshare.within(
+          task,
+          Effect.suspend(() => beginSerial(call, slot))
+        )
   )
   const isNew = retries.rounds === 1 ? id.place.seq !== 0 : !retries.mayCommitLate
   if (isNew) return serial

@@ -1,0 +1,58 @@
+/** Users who share the slots of one node. */
+// @module-tag long
+import { CloudNode, Mutation } from "@distri/core"
+import { assert } from "@effect/vitest"
+import * as Clock from "effect/Clock"
+import * as Effect from "effect/Effect"
+import * as Latch from "effect/Latch"
+import * as Layer from "effect/Layer"
+import * as RpcGroup from "effect/rpc/RpcGroup"
+import * as Schema from "effect/Schema"
+import { onTestFinished, vi } from "vitest"
+import { as, Me } from "../../core/test/functions/liveCloud.ts"
+import { many } from "../../core/test/functions/mutations.ts"
+import { address, Base, startClient } from "../../harness/cloud.ts"
+import { withSharedServer } from "../../harness/postgres/sharedServer.ts"
+import { PostgresEngine } from "../src/index.ts"
+
+const test = withSharedServer()
+
+/** Takes so many milliseconds. */
+class Work extends Mutation.make("Work", { user: Me, payload: Schema.Int, concurrency: 1000 }) {}
+
+test("[FA2] the mutations of a heavy user rest, even if they already wait for slots", function* ({
+  url
+}) {
+  const real = yield* Clock.Clock
+  let stoppedNanos: bigint | undefined
+  const nanos = () => stoppedNanos ?? real.monotonicTimeNanosUnsafe()
+  const clock: Clock.Clock = Object.assign(Object.create(real), {
+    monotonicTimeNanosUnsafe: nanos,
+    monotonicTimeNanos: Effect.sync(nanos)
+  })
+  const hasBegun = Latch.makeUnsafe()
+  let usedMs = 0
+  const handler = Work.toLayer((ms) => {
+    if (ms === 0) return Effect.void
+    stoppedNanos! += BigInt(ms * 1e6)
+    usedMs += ms
+    return Effect.asVoid(hasBegun.open)
+  })
+  const engine = Layer.orDie(PostgresEngine.layer({ url }))
+  const node = CloudNode.layer(RpcGroup.make(Work), { listen: address(1), engine, drainTimeout: 0 })
+
+  yield* Effect.gen(function* () {
+    yield* Layer.build(Layer.provide(node, [handler, Layer.succeed(Clock.Clock, clock)]))
+    const client = yield* startClient([1], 1)
+    const light = client.call(Work, 0).pipe(as("bob"))
+    // The streak lasts, and only the handlers take time.
+    vi.useFakeTimers({ toFake: ["Date"] })
+    onTestFinished(() => void vi.useRealTimers())
+    stoppedNanos = nanos()
+    yield* Effect.addFinalizer(() => Effect.sync(() => (stoppedNanos = undefined)))
+    yield* Effect.replicateEffect(light, 3)
+    yield* Effect.forkScoped(many(100, client.call(Work, 10)).pipe(as("eve")))
+    yield* Effect.andThen(hasBegun.await, light)
+    assert.isBelow(usedMs, 300)
+  }).pipe(Effect.scoped, Effect.provide(Base))
+})
