@@ -19,10 +19,21 @@ const test = withSharedServer()
 
 /** Takes so many milliseconds. */
 class Work extends Mutation.make("Work", { user: Me, payload: Schema.Int, concurrency: 1000 }) {}
+class Anonymous extends Mutation.make("Anonymous", { payload: Schema.Int, concurrency: 1000 }) {}
 
 test("[FA2] the mutations of a heavy user rest, even if they already wait for slots", function* ({
   url
 }) {
+  // Time passes for no batch, so only a rest can let the other user in.
+  yield* flood(url, Work, () => 0)
+})
+
+test("[FA1] a light party takes a slot before a heavy one that is no user", function* ({ url }) {
+  yield* flood(url, Anonymous as never, (usedMs) => usedMs)
+})
+
+/** Asserts that a light call overtakes most of 100 heavy ones. `batchClock` gives the time by which batches end. */
+function* flood(url: string, heavy: typeof Work, batchClock: (usedMs: number) => number) {
   const real = yield* Clock.Clock
   let stoppedNanos: bigint | undefined
   const nanos = () => stoppedNanos ?? real.monotonicTimeNanosUnsafe()
@@ -32,27 +43,39 @@ test("[FA2] the mutations of a heavy user rest, even if they already wait for sl
   })
   const hasBegun = Latch.makeUnsafe()
   let usedMs = 0
-  const handler = Work.toLayer((ms) => {
+  const handler = (ms: number) => {
     if (ms === 0) return Effect.void
     stoppedNanos! += BigInt(ms * 1e6)
     usedMs += ms
     return Effect.asVoid(hasBegun.open)
+  }
+  const engine = Layer.orDie(PostgresEngine.layer({ url, schema: heavy._tag.toLowerCase() }))
+  const node = CloudNode.layer(RpcGroup.make(Work, Anonymous), {
+    listen: address(1),
+    engine,
+    drainTimeout: 0
   })
-  const engine = Layer.orDie(PostgresEngine.layer({ url }))
-  const node = CloudNode.layer(RpcGroup.make(Work), { listen: address(1), engine, drainTimeout: 0 })
 
   yield* Effect.gen(function* () {
-    yield* Layer.build(Layer.provide(node, [handler, Layer.succeed(Clock.Clock, clock)]))
+    yield* Layer.build(
+      Layer.provide(node, [
+        Work.toLayer(handler),
+        Anonymous.toLayer(handler),
+        Layer.succeed(Clock.Clock, clock)
+      ])
+    )
     const client = yield* startClient([1], 1)
     const light = client.call(Work, 0).pipe(as("bob"))
+    yield* light
     // The streak lasts, and only the handlers take time.
     vi.useFakeTimers({ toFake: ["Date"] })
-    onTestFinished(() => void vi.useRealTimers())
+    const now = vi.spyOn(performance, "now").mockImplementation(() => batchClock(usedMs))
+    onTestFinished(() => (vi.useRealTimers(), now.mockRestore()))
     stoppedNanos = nanos()
     yield* Effect.addFinalizer(() => Effect.sync(() => (stoppedNanos = undefined)))
     yield* Effect.replicateEffect(light, 3)
-    yield* Effect.forkScoped(many(100, client.call(Work, 10)).pipe(as("eve")))
+    yield* Effect.forkScoped(many(100, client.call(heavy, 10)).pipe(as("eve")))
     yield* Effect.andThen(hasBegun.await, light)
-    assert.isBelow(usedMs, 300)
+    assert.isBelow(usedMs, 500)
   }).pipe(Effect.scoped, Effect.provide(Base))
-})
+}

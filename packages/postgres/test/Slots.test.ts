@@ -245,7 +245,10 @@ long(test)("[PG86] an engine that has stopped offers no slots", function* ({ url
     yield* commit([{ command: { language: 3, sender: { _tag: "System" }, operation } }])
   }
   assert.isTrue(slots.isOpen())
-  const awaitSlot = Effect.forkChild(slots.awaitSlot, { startImmediately: true })
+  const awaitSlot = Effect.forkChild(
+    slots.awaitSlot(() => false),
+    { startImmediately: true }
+  )
   const waiting = yield* Effect.scoped(Effect.andThen(Groups.make(commit, slots), awaitSlot))
   for (const fiber of [waiting, yield* awaitSlot])
     assert.deepEqual(fiber.pollUnsafe(), Exit.succeed(undefined))

@@ -65,10 +65,11 @@ const disturbed = (
     Effect.map(appendAll!(entries, timeout)!, (outcomes) =>
       faults.repliesToLose-- > 0 ? entries.map(({ id }) => new Ambiguous({ id })) : outcomes
     )
-  const awaitSlot = Effect.map(
-    documents!.serial!.awaitSlot,
-    (slot) => slot && disturbedSlot(slot, faults, counts)
-  )
+  const awaitSlot = (isBulk: () => boolean) =>
+    Effect.map(
+      documents!.serial!.awaitSlot(isBulk),
+      (slot) => slot && disturbedSlot(slot, faults, counts)
+    )
   const serial = { ...documents!.serial!, awaitSlot }
   return {
     ...engine,

@@ -82,8 +82,11 @@ export interface ExternalSlot {
 
 /** @category models */
 export interface SerialOrder {
-  /** Waits for the commit in progress. The caller must use the slot before it pauses, or another may take it. */
-  readonly awaitSlot: Effect.Effect<ExternalSlot | undefined>
+  /**
+   * Waits for the commit in progress. The caller must use the slot before it pauses, or another may take it. While
+   * `isBulk` returns true, later callers may come first.
+   */
+  readonly awaitSlot: (isBulk: () => boolean) => Effect.Effect<ExternalSlot | undefined>
   /** False if `awaitSlot` would return undefined at once. */
   readonly isOpen: () => boolean
   /** The changes of the entries that have not committed. */

@@ -62,7 +62,8 @@ export class Slots implements SerialOrder {
   /** Whether a commit of this node is in progress, after which there may be a streak. */
   isCommitting = () => false
   readonly #node: Node
-  readonly #waiters = new Set<Waiter>()
+  /** In the order of their arrival, each with its `isBulk`. */
+  readonly #waiters = new Map<Waiter, () => boolean>()
   readonly #distrust = new Distrust()
   #open: Batch | undefined
   #writing: Batch | undefined
@@ -74,12 +75,13 @@ export class Slots implements SerialOrder {
 
   readonly isOpen = () => this.#node.committer.nowMs() !== undefined || this.isCommitting()
 
-  readonly awaitSlot = Effect.callback<ExternalSlot | undefined>((resume) => {
-    if (this.#isStopped) return resume(Effect.undefined)
-    this.#waiters.add(resume)
-    this.onDue()
-    return Effect.sync(() => this.#waiters.delete(resume))
-  })
+  readonly awaitSlot = (isBulk: () => boolean) =>
+    Effect.callback<ExternalSlot | undefined>((resume) => {
+      if (this.#isStopped) return resume(Effect.undefined)
+      this.#waiters.set(resume, isBulk)
+      this.onDue()
+      return Effect.sync(() => this.#waiters.delete(resume))
+    })
 
   readonly uncommittedChanges = () =>
     (this.#open ?? this.#writing)?.entries.flatMap(({ changes }) => changes) ?? []
@@ -104,13 +106,13 @@ export class Slots implements SerialOrder {
     this.#isStopped = true
     this.close()
     if (batch !== undefined) Deferred.doneUnsafe(batch.isCommitted, no)
-    for (const resume of this.#waiters) resume(Effect.undefined)
+    for (const resume of this.#waiters.keys()) resume(Effect.undefined)
   }
 
   /** Runs the waiting mutations, and returns their commit, if they have left any entries. */
   next(): Effect.Effect<unknown> | undefined {
     const endMs = performance.now() + batchMaxMs
-    for (const resume of this.#waiters) {
+    for (const resume of this.#inTurn()) {
       this.#waiters.delete(resume)
       resume(Effect.succeed(this.#takeSlot()))
       const { bytes = 0, entries = [] } = this.#open ?? {}
@@ -126,6 +128,13 @@ export class Slots implements SerialOrder {
       this.#writing = undefined
       return Deferred.succeed(batch.isCommitted, exit._tag === "Success" && exit.value)
     })
+  }
+
+  /** Bulk work comes last (FA1). The oldest waiter comes first all the same, so that none starves. */
+  *#inTurn(): Generator<Waiter> {
+    const [oldest] = this.#waiters.keys()
+    for (const [waiter, isBulk] of this.#waiters) if (waiter === oldest || !isBulk()) yield waiter
+    yield* this.#waiters.keys()
   }
 
   get #maxBytes(): number {

@@ -91,7 +91,10 @@ const beginExternal = (call: Call, slots: ExternalSlots): ReplyOrRetry => {
   const { timeshare } = node.host
   const task = taskIn(context)
   const mayRest = retries.rounds === 1
-  const waiting = Effect.andThen(timeshare.enqueue(task, mayRest), slots.awaitSlot)
+  const waiting = Effect.andThen(
+    timeshare.enqueue(task, mayRest),
+    slots.awaitSlot(() => timeshare.isBulk(task))
+  )
   // Many calls pass the fair queue before the first has run, so their user may have become heavy since (FA2).
   const serial: ReplyOrRetry = Effect.flatMap(waiting, (slot) =>
     mayRest && timeshare.isOfHeavyUser(task)

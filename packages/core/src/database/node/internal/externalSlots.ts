@@ -12,7 +12,7 @@ import type { Limits } from "./limits.ts"
 import { type Slot, tryAdd } from "./speculation.ts"
 
 export interface ExternalSlots extends Omit<SerialOrder, "awaitSlot"> {
-  readonly awaitSlot: Effect.Effect<Slot | undefined>
+  readonly awaitSlot: (isBulk: () => boolean) => Effect.Effect<Slot | undefined>
 }
 
 export const make = (
@@ -46,6 +46,7 @@ export const make = (
     }
   }
   const { isOpen, uncommittedChanges } = order
-  const awaitSlot = Effect.map(order.awaitSlot, (slot) => slot && toSlot(slot))
+  const awaitSlot = (isBulk: () => boolean) =>
+    Effect.map(order.awaitSlot(isBulk), (slot) => slot && toSlot(slot))
   return { awaitSlot, isOpen, uncommittedChanges }
 }
