@@ -125,7 +125,6 @@ const start = Effect.fnUntraced(function* (
     logged,
     nodes,
     paced,
-    schema,
     stored,
     database: Context.get(nodes[0]!, Database),
     /** These return the result, or the tag of the error. */
