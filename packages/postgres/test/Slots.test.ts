@@ -43,6 +43,10 @@ const beginStreak = Effect.fnUntraced(function* ({ counts, mutate, stored }: Sho
 const addOrName = (document: Parameters<typeof items.add>[0]) =>
   Effect.match(items.add(document), { onSuccess: () => "added", onFailure: ({ index }) => index })
 
+function* addReceipt() {
+  yield* items.add({ count: yield* next() })
+}
+
 const milk = { _id: "milk", count: 7, code: "m" }
 
 function* addNext() {
@@ -182,6 +186,17 @@ test(
     yield* mayLoad.open
     assert.deepEqual(yield* Fiber.join(loading), [3, 7])
     assert.deepEqual([runs, shop.counts], [4, { loads: 1, committed: 3, lost: 0 }])
+  })
+)
+
+long(test)(
+  "[PG87] after a wrong guess, a mutation with a generated id still commits in a slot",
+  inShop(function* (shop) {
+    yield* beginStreak(shop, [milk])
+    assert.equal(yield* shop.mutate(bodyOf(addOrName(milk))), "_id")
+    const { committed } = shop.counts
+    yield* many(10, shop.mutate(addReceipt))
+    assert.equal(shop.counts.committed - committed, 10)
   })
 )
 

@@ -65,9 +65,9 @@ const disturbed = (
     Effect.map(appendAll!(entries, timeout)!, (outcomes) =>
       faults.repliesToLose-- > 0 ? entries.map(({ id }) => new Ambiguous({ id })) : outcomes
     )
-  const awaitSlot = (isBulk: () => boolean) =>
+  const awaitSlot = (isBulk: () => boolean, hasLoaded: boolean) =>
     Effect.map(
-      documents!.serial!.awaitSlot(isBulk),
+      documents!.serial!.awaitSlot(isBulk, hasLoaded),
       (slot) => slot && disturbedSlot(slot, faults, counts)
     )
   const serial = { ...documents!.serial!, awaitSlot }

@@ -84,9 +84,12 @@ export interface ExternalSlot {
 export interface SerialOrder {
   /**
    * Waits for the commit in progress. The caller must use the slot before it pauses, or another may take it. While
-   * `isBulk` returns true, later callers may come first.
+   * `isBulk` returns true, later callers may come first. `hasLoaded`: the caller's last run has filled the cache.
    */
-  readonly awaitSlot: (isBulk: () => boolean) => Effect.Effect<ExternalSlot | undefined>
+  readonly awaitSlot: (
+    isBulk: () => boolean,
+    hasLoaded: boolean
+  ) => Effect.Effect<ExternalSlot | undefined>
   /** False if `awaitSlot` would return undefined at once. */
   readonly isOpen: () => boolean
   /** The changes of the entries that have not committed. */

@@ -41,10 +41,10 @@ export class Distrust {
 
 /** The guesses of one slot. */
 export class Guesses {
-  readonly #distrust: Distrust
+  readonly #distrust: Distrust | undefined
   readonly #byStart = new Map<string, Guess>()
 
-  constructor(distrust: Distrust) {
+  constructor(distrust: Distrust | undefined) {
     this.#distrust = distrust
   }
 
@@ -53,7 +53,7 @@ export class Guesses {
   }
 
   add(table: Table, range: KeyRange): void {
-    if (!this.#distrust.has(table))
+    if (!this.#distrust?.has(table))
       this.#byStart.set(`${table.number} ${range.from}`, { table, range })
   }
 

@@ -48,7 +48,8 @@ interface Batch {
   bytes: number
 }
 
-type Waiter = (slot: Effect.Effect<ExternalSlot | undefined>) => void
+/** Takes its slot, if there is one, and runs until it pauses. */
+type Waiter = () => void
 
 /** After this long a batch takes no more mutations, so that the event loop runs. */
 const batchMaxMs = 20
@@ -75,12 +76,13 @@ export class Slots implements SerialOrder {
 
   readonly isOpen = () => this.#node.committer.nowMs() !== undefined || this.isCommitting()
 
-  readonly awaitSlot = (isBulk: () => boolean) =>
+  readonly awaitSlot = (isBulk: () => boolean, hasLoaded: boolean) =>
     Effect.callback<ExternalSlot | undefined>((resume) => {
       if (this.#isStopped) return resume(Effect.undefined)
-      this.#waiters.set(resume, isBulk)
+      const waiter = () => resume(Effect.succeed(this.#takeSlot(hasLoaded)))
+      this.#waiters.set(waiter, isBulk)
       this.onDue()
-      return Effect.sync(() => this.#waiters.delete(resume))
+      return Effect.sync(() => this.#waiters.delete(waiter))
     })
 
   readonly uncommittedChanges = () =>
@@ -106,15 +108,15 @@ export class Slots implements SerialOrder {
     this.#isStopped = true
     this.close()
     if (batch !== undefined) Deferred.doneUnsafe(batch.isCommitted, no)
-    for (const resume of this.#waiters.keys()) resume(Effect.undefined)
+    for (const waiter of this.#waiters.keys()) waiter()
   }
 
   /** Runs the waiting mutations, and returns their commit, if they have left any entries. */
   next(): Effect.Effect<unknown> | undefined {
     const endMs = performance.now() + batchMaxMs
-    for (const resume of this.#inTurn()) {
-      this.#waiters.delete(resume)
-      resume(Effect.succeed(this.#takeSlot()))
+    for (const waiter of this.#inTurn()) {
+      this.#waiters.delete(waiter)
+      waiter()
       const { bytes = 0, entries = [] } = this.#open ?? {}
       if (bytes > this.#maxBytes || entries.length >= entriesMax || performance.now() > endMs) break
     }
@@ -141,15 +143,17 @@ export class Slots implements SerialOrder {
     return Math.min(batchMaxBytes, this.#node.limits.workBytes / 8)
   }
 
-  #takeSlot(): ExternalSlot | undefined {
+  #takeSlot(hasLoaded: boolean): ExternalSlot | undefined {
     const { committer, follower, runner } = this.#node
     const nowMs = committer.nowMs()
-    if (nowMs === undefined) return undefined
+    if (nowMs === undefined || this.#isStopped) return undefined
     if (!this.hasEntries && this.#open?.previous !== follower.head()) this.#open = this.#newBatch()
     const batch = this.#open
     if (batch === undefined) return undefined
     const { state: before } = batch
-    const reads: SlotReads = { guesses: new Guesses(this.#distrust), hasLongScan: false }
+    // A key that is still not in the cache after a run has loaded its keys is a random one.
+    const guesses = new Guesses(hasLoaded ? undefined : this.#distrust)
+    const reads: SlotReads = { guesses, hasLongScan: false }
     const isLost = () =>
       this.#open !== batch || batch.state !== before || committer.nowMs() === undefined
     const committing = batch.entries.length === 0 ? yes : Deferred.await(batch.isCommitted)

@@ -6,7 +6,8 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as PersistedQueue from "effect/persistence/PersistedQueue"
 import * as Schema from "effect/Schema"
-import { ClusterDistri } from "../../../cluster/src/index.ts"
+import { onTestFinished, vi } from "vitest"
+import { ClusterDistri, Queue } from "../../../cluster/src/index.ts"
 import { Jobs, Replies, Requests } from "../../../cluster/src/internal/collections.ts"
 import * as Deletion from "../../../cluster/src/internal/messages/deletion.ts"
 import { hashOf } from "../../../cluster/src/internal/envelopes.ts"
@@ -156,6 +157,34 @@ test(
     { size: 3 }
   )
 )
+
+class Mails extends Queue.make("receipts", Schema.String) {}
+
+for (const [what, step] of [
+  ["offer a job", (_: string) => Mails.offer("sent")],
+  ["offer a job under a new id", (id: string) => Mails.offer("sent", { id, delay: "1 hour" })]
+] as const)
+  test(
+    `[PG87] hot mutations that ${what} do not conflict`,
+    inShop(function* (shop) {
+      yield* startRunner(shop)
+      // The streak then lasts on a slow machine too.
+      vi.useFakeTimers({ toFake: ["Date"] })
+      onTestFinished(() => void vi.useRealTimers())
+      yield* shop.stored.add({ _id: "tea", count: 0 })
+      let runs = 0
+      const body = function* () {
+        runs += 1
+        const count = yield* next()
+        yield* step(yield* items.add({ count })) as Effect.Effect<unknown>
+        return count
+      }
+      yield* until(Effect.map(shop.mutate(body), () => shop.counts.committed > 1))
+      runs = 0
+      yield* many(10, Effect.replicateEffect(shop.mutate(body), 10))
+      assert.isAtMost(runs, 130)
+    })
+  )
 
 test(
   "an idle runner, consumer and worker hardly add to the statements of a node",

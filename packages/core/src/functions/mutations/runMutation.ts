@@ -93,7 +93,10 @@ const beginExternal = (call: Call, slots: ExternalSlots): ReplyOrRetry => {
   const mayRest = retries.rounds === 1
   const waiting = Effect.andThen(
     timeshare.enqueue(task, mayRest),
-    slots.awaitSlot(() => timeshare.isBulk(task))
+    slots.awaitSlot(
+      () => timeshare.isBulk(task),
+      retries.loadingRuns > 0 && retries.lostSlots === 0
+    )
   )
   // Many calls pass the fair queue before the first has run, so their user may have become heavy since (FA2).
   const serial: ReplyOrRetry = Effect.flatMap(waiting, (slot) =>

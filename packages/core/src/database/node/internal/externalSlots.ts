@@ -12,7 +12,9 @@ import type { Limits } from "./limits.ts"
 import { type Slot, tryAdd } from "./speculation.ts"
 
 export interface ExternalSlots extends Omit<SerialOrder, "awaitSlot"> {
-  readonly awaitSlot: (isBulk: () => boolean) => Effect.Effect<Slot | undefined>
+  readonly awaitSlot: (
+    ...args: Parameters<SerialOrder["awaitSlot"]>
+  ) => Effect.Effect<Slot | undefined>
 }
 
 export const make = (
@@ -46,7 +48,7 @@ export const make = (
     }
   }
   const { isOpen, uncommittedChanges } = order
-  const awaitSlot = (isBulk: () => boolean) =>
-    Effect.map(order.awaitSlot(isBulk), (slot) => slot && toSlot(slot))
+  const awaitSlot: ExternalSlots["awaitSlot"] = (isBulk, hasLoaded) =>
+    Effect.map(order.awaitSlot(isBulk, hasLoaded), (slot) => slot && toSlot(slot))
   return { awaitSlot, isOpen, uncommittedChanges }
 }
