@@ -261,7 +261,7 @@ long(test)("[PG86] an engine that has stopped offers no slots", function* ({ url
   }
   assert.isTrue(slots.isOpen())
   const awaitSlot = Effect.forkChild(
-    slots.awaitSlot(() => false),
+    slots.awaitSlot(() => false, false),
     { startImmediately: true }
   )
   const waiting = yield* Effect.scoped(Effect.andThen(Groups.make(commit, slots), awaitSlot))

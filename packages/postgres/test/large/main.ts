@@ -161,21 +161,22 @@ const median = (values: ReadonlyArray<number>) =>
 const timedMs = <A, E, R>(work: Effect.Effect<A, E, R>) =>
   Effect.map(Effect.timed(work), ([time]) => Duration.toMillis(time))
 
+const medianMs = (count: number, call: (id: string) => Effect.Effect<unknown, unknown>) => {
+  const random = Effect.suspend(() => call(idOf(Math.floor(Math.random() * count))))
+  return Effect.map(Effect.replicateEffect(timedMs(random), 500), median)
+}
+
 /** Starts a node on `count` documents, and calls it for random ones, one at a time. */
 const measureNode = Effect.fnUntraced(function* (url: string, count: number) {
   const [startTime, { heap }] = yield* Effect.timed(startNode(url))
   const latencies = yield* Effect.gen(function* () {
     const orders = (yield* Client).collection(Orders)
-    const medianMs = (call: (id: string) => Effect.Effect<unknown, unknown>) => {
-      const random = Effect.suspend(() => call(idOf(Math.floor(Math.random() * count))))
-      return Effect.map(Effect.replicateEffect(timedMs(random), 500), median)
-    }
     return {
-      "get, ms": yield* medianMs((id) => orders.get(id)),
-      "find 20, ms": yield* medianMs((id) =>
+      "get, ms": yield* medianMs(count, (id) => orders.get(id)),
+      "find 20, ms": yield* medianMs(count, (id) =>
         orders.read({ filter: { _id: { $gte: id } } }, { limit: 20 })
       ),
-      "update, ms": yield* medianMs((id) => orders.update(id, { inc: { visits: 1 } }))
+      "update, ms": yield* medianMs(count, (id) => orders.update(id, { inc: { visits: 1 } }))
     }
   }).pipe(withClient([(yield* heap).address]))
   const { aliveMiB, residentMiB } = yield* heap
