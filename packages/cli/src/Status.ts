@@ -1,6 +1,7 @@
 /** `distri nodes`, `stats` and `top`: show the state, counters and load of the nodes. */
 import { Address, Client, Diagnosis, type EngineServers, Stats, StorageStats } from "@distri/core"
 import { EngineStats, summarize } from "@distri/core/cloud/EngineStats"
+import { GetMove } from "@distri/core/unstable/cloud/MoveServices"
 import * as SingleNode from "@distri/core/unstable/cloud/SingleNode"
 import { ThreadStats } from "@distri/core/unstable/threads/ThreadStats"
 import * as Command from "effect/cli/Command"
@@ -80,7 +81,8 @@ const describeServers = ({ address, engine, standbys, version }: EngineServers):
 export const describeHealth = (
   all: ReadonlyArray<NodeStatus>,
   engine: Engine,
-  views: SingleNode.Views = []
+  views: SingleNode.Views = [],
+  heldFor?: string
 ): string => {
   const replied = all.filter(hasReplied)
   const leader = Stats.leaderOf(replied)
@@ -103,9 +105,23 @@ export const describeHealth = (
   return [
     ...all.flatMap((one) => (hasReplied(one) ? [] : [`${one.node}: ${one.error}`])),
     ...unlisted.map((voter) => `${voter}: no node reports this voter`),
-    engine === undefined ? writes : `${engine.summary} ${engine.detail}`
+    heldFor !== undefined
+      ? describeHold(heldFor)
+      : engine === undefined
+        ? writes
+        : `${engine.summary} ${engine.detail}`
   ].join("\n")
 }
+
+const describeHold = (title: string) =>
+  `Writes are held for a move to ${title}. Once "distri engine move --to URL" has finished, restart all nodes with that URL in DISTRI_ENGINE. If it was interrupted, repeat it, or add --cancel.`
+
+/** The destination of the move that holds the writes, if any. Without a majority, the read would only time out. */
+const fetchHeldFor = Effect.fnUntraced(function* (all: ReadonlyArray<NodeStatus>) {
+  const leader = Stats.leaderOf(all.filter(hasReplied))
+  if (leader === undefined || leader.survives < 0) return undefined
+  return (yield* fetchFrom(GetMove)(leader))?.held?.title
+})
 
 export const nodes = Command.make(
   "nodes",
@@ -130,7 +146,8 @@ export const nodes = Command.make(
     if (yield* JsonFlag) return
     const engine = summarize(servers)
     if (engine !== undefined) yield* print(`\n${escapeControls(describeServers(engine.servers))}`)
-    yield* print(`\n${escapeControls(describeHealth(all, engine, yield* currentViews))}`)
+    const health = describeHealth(all, engine, yield* currentViews, yield* fetchHeldFor(all))
+    yield* print(`\n${escapeControls(health)}`)
     const storages = yield* Effect.forEach(all.filter(hasReplied), fetchStorage, {
       concurrency: 16
     })
@@ -148,7 +165,9 @@ export const nodes = Command.make(
 )
 
 /** Undefined if the node does not answer or lacks the service, as one of an earlier release may. */
-const fetchFrom = <S extends typeof StorageStats | typeof Diagnosis | typeof ThreadStats>(
+const fetchFrom = <
+  S extends typeof StorageStats | typeof Diagnosis | typeof ThreadStats | typeof GetMove
+>(
   service: S
 ) =>
   Effect.fnUntraced(function* ({ address, node }: Stats.Stats) {

@@ -81,14 +81,19 @@ const checkWritesCommit = (documents: Documents<CloudError>, client: Client["Ser
       () => checkLeaderHasMajority(client)
     ),
     Effect.timeout("1 second"),
-    Effect.catch(({ _tag }) =>
-      _tag === "CollectionNotFound" || _tag === "DocumentNotFound"
-        ? Effect.void
-        : Effect.fail(
-            `no write was committed within 1 s (${_tag}); check that a majority of the voters runs, and their disks`
-          )
-    )
+    Effect.catch((error) => {
+      const { _tag } = error
+      if (_tag === "CollectionNotFound" || _tag === "DocumentNotFound") return Effect.void
+      return Effect.fail(
+        "reason" in error && error.reason === "NotWriter"
+          ? heldForMove
+          : `no write was committed within 1 s (${_tag}); check that a majority of the voters runs, and their disks`
+      )
+    })
   )
+
+const heldForMove =
+  'writes are held for a move to PostgreSQL; once "distri engine move" has finished, restart all nodes with DISTRI_ENGINE. If it was interrupted, repeat it, or add --cancel'
 
 /** For a gateway that may not use the database: asks the leader, since only it tracks all voters. */
 const checkLeaderHasMajority = Effect.fnUntraced(function* ({ call, nodes }: Client["Service"]) {
