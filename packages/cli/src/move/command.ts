@@ -25,11 +25,15 @@ const flags = {
   )
 }
 
+const urlForm = "postgres://USER@HOST:PORT/DATABASE?schema=NAME"
+
 const open = Effect.fnUntraced(function* (url: string | undefined) {
-  if (url === undefined || !/^postgres(ql)?:\/\//i.test(url))
-    return yield* failCommand(
-      "name the schema with --to postgres://USER@HOST:PORT/DATABASE?schema=NAME"
-    )
+  // Only the scheme is quoted, because the rest may have a password.
+  const scheme = url?.match(/^([a-z][a-z\d+.-]*):\/\//i)?.[1]
+  if (url === undefined || scheme === undefined)
+    return yield* failCommand(`name the schema with --to ${urlForm}`)
+  if (!/^postgres(ql)?$/i.test(scheme))
+    return yield* failCommand(`the scheme "${scheme}" is not supported; use --to ${urlForm}`)
   const Move = yield* Effect.tryPromise({
     try: () => import("@distri/postgres/unstable/internal/move"),
     catch: (error) =>
@@ -60,6 +64,24 @@ const moveTo = Effect.fnUntraced(function* (url: string | undefined) {
   )
 })
 
+/** The hold stores no login, so the operator must complete the URL. */
+const cancelNeedsUrl = (title: string) =>
+  `writes are held for a move to ${title}. To cancel it, give its URL, so that the copy can be checked:\n  distri engine move --cancel --to "${title.replace(/^PostgreSQL at /, "postgres://USER@")}"`
+
+const cancelMove = Effect.fnUntraced(function* (url: string | undefined, force: boolean) {
+  if (force) return yield* Steps.cancel(undefined)
+  if (url !== undefined) return yield* Steps.cancel(yield* open(url))
+  const { held } = yield* Steps.status
+  return held === undefined ? false : yield* failCommand(cancelNeedsUrl(held.title))
+})
+
+const previewMove = Effect.fnUntraced(function* (url: string | undefined) {
+  const status = yield* Steps.status
+  if (status.isOnPostgres) return yield* failCommand(Steps.alreadyOnPostgres)
+  if (url !== undefined) yield* (yield* open(url)).requireEmpty
+  yield* preview(status)
+})
+
 export const move = Command.make(
   "move",
   flags,
@@ -71,10 +93,9 @@ export const move = Command.make(
         return yield* failCommand(
           "no node offers a move; upgrade the nodes that run release 0.5.0 or earlier, and set DISTRI_KEY to the cloud key"
         )
-      if (dryRun && to !== undefined) yield* (yield* open(to)).requireEmpty
-      if (dryRun) return yield* preview(yield* Steps.status)
+      if (dryRun) return yield* previewMove(to)
       if (!cancel) return yield* moveTo(to)
-      const cancelled = yield* Steps.cancel(force ? undefined : yield* open(to))
+      const cancelled = yield* cancelMove(to, force)
       yield* report(
         { cancelled },
         `${cancelled ? "the move is cancelled" : "no move has begun"}, so the cloud accepts writes`

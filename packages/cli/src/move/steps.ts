@@ -42,6 +42,8 @@ const setMove = Effect.fnUntraced(function* (ifRev: LogIndex | undefined, move?:
   return yield* (yield* Client).call(SetMove, { key, ifRev, move }, { timeout: "30 seconds" })
 })
 
+export const alreadyOnPostgres = "this cloud already runs on PostgreSQL"
+
 export const outdatedIssue = (nodes: ReadonlyArray<string>) =>
   `these nodes would ignore the hold on writes, because they run release 0.5.0 or earlier, or have not reported their release: ${nodes.join(", ")}. Upgrade, start or remove them`
 
@@ -83,7 +85,7 @@ export const move = Effect.fnUntraced(function* <A>(
   onStep: (text: string) => Effect.Effect<void>
 ) {
   const { held: earlier, isOnPostgres } = yield* status
-  if (isOnPostgres) return yield* failCommand("this cloud already runs on PostgreSQL")
+  if (isOnPostgres) return yield* failCommand(alreadyOnPostgres)
   yield* requireSame(earlier, to)
   if (earlier !== undefined && earlier.id === (yield* to.logId)) return undefined
   yield* checkedStatus

@@ -25,6 +25,24 @@ it.live("[PG103] the list of nodes and the health check name the move and the fi
   })
 )
 
+it.live("[PG105] a cancellation without a valid URL keeps the hold, and says what to give", () =>
+  Effect.gen(function* () {
+    const { hold, node } = yield* start
+    assert.include(yield* node.text("engine move --cancel"), "no move has begun")
+    yield* hold
+    const missing = yield* node.error("engine move --cancel")
+    assert.include(missing, `writes are held for a move to ${title}.`)
+    assert.include(
+      missing,
+      'distri engine move --cancel --to "postgres://USER@db:5432/shop?schema=shop"'
+    )
+    const misspelt = yield* node.error("engine move --cancel --to postgress://me:s3cret@db/shop")
+    assert.include(misspelt, 'the scheme "postgress"')
+    assert.notInclude(misspelt, "s3cret")
+    assert.include(yield* node.text("engine move --cancel --force"), "the move is cancelled")
+  })
+)
+
 const title = "PostgreSQL at db:5432/shop?schema=shop"
 
 const start = Effect.gen(function* () {

@@ -131,6 +131,13 @@ test("[PG106] the preview names scans and options, and estimates the size", func
   assert.closeTo(Math.log2(bytes / Number(row!["size"])), 0, 1)
 })
 
+test("[PG106] the preview says if the cloud already runs on PostgreSQL", function* (postgres) {
+  const url = `${postgres.url}?schema=moved`
+  const node = yield* startNode({ engine: engineOf(url), log: undefined })
+  for (const flag of ["", ` --to ${url}`])
+    assert.include(yield* node.error(`engine move --dry-run${flag}`), "already runs on PostgreSQL")
+})
+
 test("[PG108] the copy accepts writes, on the storage of the old cloud", function* (postgres) {
   const url = `${postgres.url}?schema=stored`
   const options = {
