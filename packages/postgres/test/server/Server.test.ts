@@ -5,6 +5,7 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
+import * as Logger from "effect/Logger"
 import * as Schema from "effect/Schema"
 import * as Scope from "effect/Scope"
 import * as Tracer from "effect/Tracer"
@@ -356,3 +357,24 @@ describe.concurrent("failures", { tags: "long" }, () => {
     assert.isTrue(yield* (yield* startLease(server, "c")).leads)
   })
 })
+
+long(test)(
+  "a new cloud warns if another schema of its database has a cloud",
+  function* ({ postgres }) {
+    yield* postgres.sql("create database typos")
+    const url = `postgres://distri@${postgres.address}/typos`
+    const logOf = Effect.fnUntraced(function* (query: string) {
+      const lines: Array<string> = []
+      const logger = Logger.make(
+        ({ logLevel, message }) => void lines.push(`${logLevel}: ${message}`)
+      )
+      yield* Effect.provide(Effect.scoped(open(`${url}${query}`)), Logger.layer([logger]))
+      return lines.filter((line) => line.includes("new cloud")).join()
+    })
+    yield* (yield* connect(url)).query("create table public.cloud (name text)")
+    assert.match(yield* logOf("?schema=shop"), /^Info: the schema shop had no tables/)
+    assert.match(yield* logOf("?schema=shpo"), /^Warn: the schema shpo .* another schema: shop\. /)
+    assert.match(yield* logOf(""), /^Warn: .* another schema: shop, shpo\. /)
+    assert.isEmpty(yield* logOf("?schema=shop"))
+  }
+)

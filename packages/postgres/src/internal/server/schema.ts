@@ -43,14 +43,30 @@ const find = (connection: Connection, name: string) => queryJson<Found>(connecti
 /** The errors of a node that creates the tables at the same time as another. */
 const duplicates = new Set<string | undefined>(["23505", "42P06", "42P07", "42710"])
 
+/** Reads only the catalog, so it needs no privilege on the other schemas. */
+const otherCloudsSql = `to_json(array(select nspname::text from pg_namespace n where nspname <> $1
+  and array(select relname::text from pg_class where relnamespace = n.oid and relkind in ('r', 'p'))
+    @> '{${Tables.names}}'::text[] order by 1))`
+
 /** Creates the schema if it is missing, and the tables if it is empty. */
-export const create = (connection: Connection, name: string, cluster: string) =>
-  Effect.when(
-    Effect.logInfo(
-      `the schema ${name} had no tables, so this is a new cloud; if it should have data, check the url and the option schema`
-    ),
-    fillIfEmpty(connection, name, Tables.create(name, cluster))
+export const create = Effect.fnUntraced(function* (
+  connection: Connection,
+  name: string,
+  cluster: string
+) {
+  if (!(yield* fillIfEmpty(connection, name, Tables.create(name, cluster)))) return
+  const isNew = `the schema ${name} had no tables, so this is a new cloud`
+  // Several clouds may share a database, so another one is no reason to refuse.
+  const others = yield* queryJson<ReadonlyArray<string>>(connection, otherCloudsSql, name)
+  if (others.length === 0)
+    return yield* Effect.logInfo(
+      `${isNew}; if it should have data, check the url and the option schema`
+    )
+  const listed = `${others.slice(0, 10).join(", ")}${others.length > 10 ? ", and more" : ""}`
+  yield* Effect.logWarning(
+    `${isNew}, but this database has Distri's tables in another schema: ${listed}. If this node should use that data, stop it, and correct ?schema=NAME in DISTRI_ENGINE, or the option schema`
   )
+})
 
 /** Returns whether it was empty. */
 const fillIfEmpty = Effect.fnUntraced(function* (
