@@ -4,8 +4,11 @@
  * A proxy takes a request elsewhere if its connection is refused. It cannot do so if the connection closes
  * after it has sent the request, which may have run. So an open connection is closed by a response.
  */
+import { Database } from "@distri/core/database/node/Database"
+import * as Hold from "@distri/store/unstable/apply/hold"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
 import * as Schedule from "effect/Schedule"
 import type * as http from "node:http"
 import * as net from "node:net"
@@ -36,13 +39,25 @@ export const stop = Effect.fnUntraced(function* (
   server.closeAllConnections()
 })
 
+/** While a move holds the writes, a mutation is retried until its timeout, so only reads are worth waiting for. */
+const heldTimeout = Duration.seconds(2)
+
+/** Whether a move holds the writes of the node in this process (PG100). */
+const isHeld = Effect.map(Effect.serviceOption(Database), (database) => {
+  const state = Option.getOrUndefined(database)?.host?.current()
+  return state !== undefined && Hold.isHeld(state)
+})
+
 /** Waits for `lastArrival`, and then until no request runs, within `drainTimeout`. */
-export const finishRequests = (
+export const finishRequests = Effect.fnUntraced(function* (
   { drainTimeout }: Deployment,
   resources: Resources,
   lastArrival: Effect.Effect<unknown> = Effect.void
-): Effect.Effect<unknown> =>
-  lastArrival.pipe(
+) {
+  const [duration, reason] = (yield* isHeld)
+    ? [Duration.min(drainTimeout, heldTimeout), "because a move holds all writes"]
+    : [drainTimeout, "at its drainTimeout"]
+  yield* lastArrival.pipe(
     Effect.andThen(
       Effect.repeat(Effect.void, {
         until: () => resources.requests === 0,
@@ -50,15 +65,14 @@ export const finishRequests = (
       })
     ),
     Effect.timeoutOrElse({
-      duration: drainTimeout,
+      duration,
       orElse: () =>
         resources.requests === 0
           ? Effect.void
-          : Effect.logWarning(
-              `the gateway interrupted ${resources.requests} requests at its drainTimeout`
-            )
+          : Effect.logWarning(`the gateway interrupted ${resources.requests} requests ${reason}`)
     })
   )
+})
 
 /** Bounds the wait for an empty queue of connections. */
 const turnsMax = 1000
