@@ -161,6 +161,7 @@ test(
 class Mails extends Queue.make("receipts", Schema.String) {}
 
 for (const [what, step] of [
+  ["publish an event", () => Numbers.publish(1)],
   ["offer a job", () => Mails.offer("sent")],
   ["offer a job under a new id", (id: string) => Mails.offer("sent", { id, delay: "1 hour" })]
 ] as const)
