@@ -1,12 +1,16 @@
 /** Mutations that run one after the other during a streak. */
 import { assert } from "@effect/vitest"
 import * as Arr from "effect/Array"
+import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import * as Latch from "effect/Latch"
 import * as Option from "effect/Option"
 import { onTestFinished, vi } from "vitest"
+import { RawDatabase } from "../../core/src/database/node/RawDatabase.ts"
+import { keyOfRead } from "../../core/src/functions/mutations/hotKeys.ts"
+import * as SlotKey from "../../core/src/rpc/SlotKey.ts"
 import { bodyOf, Denied, items, many } from "../../core/test/functions/mutations.ts"
 import { withSharedServer } from "../../harness/postgres/sharedServer.ts"
 import { long } from "../../harness/tags.ts"
@@ -170,6 +174,18 @@ long(test)(
   })
 )
 
+long(test)(
+  "[PG87] calls that are sent again fail one commit, not one each",
+  inShop(function* (shop) {
+    yield* beginStreak(shop)
+    const calls = ["a", "b", "c"].map((slot) =>
+      shop.mutate(next, { idempotencyKey: SlotKey.format({ slot, seq: 1 }) })
+    )
+    assert.deepEqual(yield* Effect.all([...calls, ...calls]), [1, 2, 3, 1, 2, 3])
+    assert.equal(shop.counts.lost, 1)
+  })
+)
+
 test(
   "[PG88] nobody waits for a mutation that loads, and its second run finds the cache filled",
   inShop(function* (shop) {
@@ -208,6 +224,66 @@ long(test)(
       return [yield* next(), (yield* items.getOrFail("milk")).count]
     })
     assert.deepEqual([runs, shop.counts], [1, { loads: 1, committed: 1, lost: 0 }])
+  })
+)
+
+/** A handler may not call a client itself. */
+const outsideRun = (effect: Effect.Effect<unknown, unknown>) =>
+  Effect.promise(() => Effect.runPromise(Effect.asVoid(effect)))
+
+for (const [cause, endSlot] of [
+  ["the streak ends", () => Effect.sync(() => vi.setSystemTime(Date.now() + 1500))],
+  ["another kind of commit comes first", ({ stored }: Shop) => stored.add({ count: 0 })]
+] as const)
+  long(test)(
+    `[PG88] a mutation runs once if ${cause} while it loads`,
+    inShop(function* (shop) {
+      yield* beginStreak(shop, [milk])
+      shop.faults.beforeLoad = outsideRun(endSlot(shop))
+      const seen = yield* shop.mutate(function* () {
+        return [yield* next(), (yield* items.getOrFail("milk")).count]
+      })
+      assert.deepEqual([seen, runs, shop.counts], [[1, 7], 1, { loads: 1, committed: 0, lost: 0 }])
+    })
+  )
+
+long(test)(
+  "[PG88] a service that reads a new key in each run stops asking for slots",
+  inShop(function* (shop) {
+    yield* beginStreak(shop)
+    let reads = 0
+    const call = shop.mutate(function* () {
+      yield* items.get(`${++reads}`)
+    })
+    shop.faults.beforeLoad = outsideRun(shop.mutate(next))
+    yield* Effect.replicateEffect(call, 8)
+    assert.equal(reads, 16)
+    yield* Effect.replicateEffect(call, 8)
+    assert.equal(reads, 24)
+  })
+)
+
+long(test)(
+  "[PG88] a mutation that loads queues behind the call that has a turn for its search",
+  inShop(function* (shop) {
+    yield* beginStreak(shop, [milk])
+    const { onReserve, reserve } = Context.get(shop.nodes[0]!, RawDatabase).host!
+    const filter = { code: { $gte: "1" } }
+    const keys = [keyOfRead({ collection: "items", filter } as never)]
+    yield* reserve({ transaction: "holder", keys, leaseMs: 10_000 })
+    const hasQueued = Latch.makeUnsafe()
+    onReserve(() => hasQueued.openUnsafe())
+    const calling = yield* Effect.forkChild(
+      shop.mutate(function* () {
+        const [first] = yield* items.find({ filter, sort: [["code", 1]], limit: 1 })
+        return [first!._id, yield* next()]
+      })
+    )
+    yield* Effect.race(hasQueued.await, Fiber.await(calling))
+    assert.equal(runs, 0)
+    yield* shop.stored.add({ _id: "jam", code: "j", count: 0 })
+    yield* reserve({ transaction: "holder", keys: [], leaseMs: 0 })
+    assert.deepEqual(yield* Fiber.join(calling), ["jam", 1])
   })
 )
 

@@ -68,6 +68,8 @@ export interface ExternalSlot {
   /** Returns an `Exit` unless it has to load. It may guess that a new id or unique key is free. */
   readonly run: Run
   readonly isLost: () => boolean
+  /** Whether it was lost to another slot. The end of a streak, or a commit of another kind, is no sign of contention. */
+  readonly isOvertaken: () => boolean
   /**
    * Adds the entry to the next commit, or returns undefined. That commit fails if a guess was wrong, or if one of the
    * `mutations` already has an outcome. The effect returns whether the commit is known to have succeeded.
@@ -92,6 +94,8 @@ export interface SerialOrder {
   ) => Effect.Effect<ExternalSlot | undefined>
   /** False if `awaitSlot` would return undefined at once. */
   readonly isOpen: () => boolean
+  /** False for a while after a commit has failed for an idempotency key that had an outcome. */
+  readonly guessesKeys: () => boolean
   /** The changes of the entries that have not committed. */
   readonly uncommittedChanges: () => ReadonlyArray<Change | Dropped>
 }

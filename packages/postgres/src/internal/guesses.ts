@@ -24,10 +24,22 @@ export interface Assumed {
 }
 
 const distrustMs = 60_000
+/** Callers resend in bursts, such as after a timeout. */
+const keyDistrustMs = 2000
 
 /** The tables in which a guess was wrong. Their application probably expects duplicates, so its writes load again. */
 export class Distrust {
   readonly #untilMs = new Map<number, number>()
+  #keysUntilMs = -Infinity
+
+  /** An idempotency key had an outcome. Each further one would fail the commit of other calls too. */
+  addKeys(): void {
+    this.#keysUntilMs = performance.now() + keyDistrustMs
+  }
+
+  hasKeys(): boolean {
+    return performance.now() < this.#keysUntilMs
+  }
 
   add({ table }: Guess): void {
     this.#untilMs.set(table.number, performance.now() + distrustMs)

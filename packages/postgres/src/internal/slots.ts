@@ -68,6 +68,7 @@ export class Slots implements SerialOrder {
   readonly #distrust = new Distrust()
   #open: Batch | undefined
   #writing: Batch | undefined
+  #appended = 0
   #isStopped = false
 
   constructor(node: Node) {
@@ -75,6 +76,8 @@ export class Slots implements SerialOrder {
   }
 
   readonly isOpen = () => this.#node.committer.nowMs() !== undefined || this.isCommitting()
+
+  readonly guessesKeys = () => !this.#distrust.hasKeys()
 
   readonly awaitSlot = (isBulk: () => boolean, hasLoaded: boolean) =>
     Effect.callback<ExternalSlot | undefined>((resume) => {
@@ -124,7 +127,7 @@ export class Slots implements SerialOrder {
     const batch = (this.#writing = this.#open!)
     this.#open = undefined
     const writing = Effect.suspend(() =>
-      this.#node.committer.write(prepare(batch), batch, (guess) => this.#distrust.add(guess))
+      this.#node.committer.write(prepare(batch), batch, this.#distrust)
     )
     return Effect.onExit(Effect.tapDefect(writing, Effect.logError), (exit) => {
       this.#writing = undefined
@@ -156,12 +159,14 @@ export class Slots implements SerialOrder {
     const reads: SlotReads = { guesses, hasLongScan: false }
     const isLost = () =>
       this.#open !== batch || batch.state !== before || committer.nowMs() === undefined
+    const appended = this.#appended
     const committing = batch.entries.length === 0 ? yes : Deferred.await(batch.isCommitted)
     return {
       before,
       time: Math.max(before.time, nowMs) as LogTime,
       run: runner.inSlot(reads),
       isLost,
+      isOvertaken: () => this.#appended !== appended,
       append: (mutations, applied) =>
         isLost() || reads.hasLongScan ? undefined : this.#append(mutations, applied, reads),
       confirm: () => Effect.flatMap(committing, (is) => (is ? this.#verify(reads.guesses.all) : no))
@@ -192,6 +197,7 @@ export class Slots implements SerialOrder {
     const outcomeBytes = mutations.reduce((sum, { outcome }) => sum + outcome.length, 0)
     const bytes = Commit.bytesOf(applied.changes) + outcomeBytes
     if (bytes > this.#maxBytes) return undefined
+    this.#appended += 1
     batch.bytes += bytes
     batch.state = applied.state
     batch.entries.push(applied)

@@ -49,7 +49,7 @@ export class EndedRun implements Facts {
   get wasOvertakenLoading() {
     const { options, run } = this.tx
     const hasLoaded = run.meter.readingMs !== undefined
-    return hasLoaded && options.external?.isLost() === true && !run.pausesItself
+    return hasLoaded && options.external?.isOvertaken() === true && !run.pausesItself
   }
   get loadingRuns() {
     return this.#call.retries.loadingRuns

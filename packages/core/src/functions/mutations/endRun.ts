@@ -23,6 +23,7 @@ export const endSerial = (round: Round, slot: Slot, run: EndedRun): ReplyOrRetry
   const { call } = round
   switch (decide("serial", run)) {
     case "Append":
+      if (run.loadingRuns > 0) call.node.cacheMisses.onHit(call.service)
       return append(round, slot, run) ?? leaveSerial(round, slot, run)
     case "Yield":
       return Effect.andThen(call.node.hotKeys.yieldTo(call.turn, [run.tx]), retry(call, "queued"))
@@ -33,6 +34,7 @@ export const endSerial = (round: Round, slot: Slot, run: EndedRun): ReplyOrRetry
       call.retries.loadingRuns += 1
       return retry(call, "loaded")
     case "LeaveSerial":
+      if (run.loadingRuns > 0 && run.wasOvertakenLoading) call.node.cacheMisses.onMiss(call.service)
       return leaveSerial(round, slot, run)
   }
 }

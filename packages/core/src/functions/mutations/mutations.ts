@@ -8,6 +8,7 @@ import { monotonicMsOf } from "../../monotonicMs.ts"
 import { Keyring } from "../Keyring.ts"
 import * as HotKeys from "./hotKeys.ts"
 import * as Secrecy from "./secrecy.ts"
+import { CacheMisses } from "./pure/CacheMisses.ts"
 import * as SharedCommits from "./sharedCommits.ts"
 import { RawDatabase } from "../../database/node/RawDatabase.ts"
 
@@ -40,6 +41,7 @@ export class Mutations extends Context.Service<Mutations>()("@distri/core/functi
       sharing,
       /** The services whose handler has paused itself in its last run. They would lose their slots again. */
       pausing: new Set<object>(),
+      cacheMisses: new CacheMisses(),
       keyring,
       formOf
     }

@@ -78,7 +78,9 @@ const beginRound = (call: Call): ReplyOrRetry => {
   if (!wantsSlot) return beginOptimistic(call)
   // An engine's commit also fails for the wrong guess of another call, so a second slot is worth a try.
   if (retries.lostSlots < 2 && host.externalSlots?.isOpen())
-    return beginExternal(call, host.externalSlots)
+    return retries.rounds > 1 || node.cacheMisses.admits(service)
+      ? beginExternal(call, host.externalSlots)
+      : beginOptimistic(call)
   if (retries.lostSlots > 0 || host.isFollower?.() !== false) return beginOptimistic(call)
   // The fair queue runs the handlers of one tick back to back, which keeps their code in the CPU's caches.
   const queued = host.timeshare.enqueue(taskIn(context), /* mayRest */ retries.rounds === 1)
@@ -107,7 +109,8 @@ const beginExternal = (call: Call, slots: ExternalSlots): ReplyOrRetry => {
           Effect.suspend(() => beginSerial(call, slot))
         )
   )
-  const isNew = retries.rounds === 1 ? id.place.seq !== 0 : !retries.mayCommitLate
+  const isNew =
+    retries.rounds === 1 ? id.place.seq !== 0 && slots.guessesKeys() : !retries.mayCommitLate
   if (isNew) return serial
   return Effect.flatMap(recall(call), (known) =>
     Outcomes.statusOf(known, id)._tag === "Open" && !(position && Fence.isUsed(known, position))

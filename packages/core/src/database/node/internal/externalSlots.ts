@@ -47,8 +47,8 @@ export const make = (
       awaitCommitted: () => thenApplied(external.confirm(), before.index)
     }
   }
-  const { isOpen, uncommittedChanges } = order
+  const { guessesKeys, isOpen, uncommittedChanges } = order
   const awaitSlot: ExternalSlots["awaitSlot"] = (isBulk, hasLoaded) =>
     Effect.map(order.awaitSlot(isBulk, hasLoaded), (slot) => slot && toSlot(slot))
-  return { awaitSlot, isOpen, uncommittedChanges }
+  return { awaitSlot, guessesKeys, isOpen, uncommittedChanges }
 }

@@ -16,7 +16,7 @@ export type Path = "serial" | "optimistic" | "group"
 /** What is known about a run that has ended, and about its call. */
 export interface Facts {
   readonly hasPaused: boolean
-  /** The run has lost an engine's slot, and has paused only to load documents. */
+  /** The run has lost an engine's slot to another call, and has paused only to load documents. */
   readonly wasOvertakenLoading: boolean
   /** How often `RunFromCache` has followed a run of the call, since it last left the serial order. */
   readonly loadingRuns: number
