@@ -1,14 +1,13 @@
 /** Mutations that run one after the other during a streak. */
 import { assert } from "@effect/vitest"
 import * as Arr from "effect/Array"
-import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import * as Latch from "effect/Latch"
 import * as Option from "effect/Option"
 import { onTestFinished, vi } from "vitest"
-import { RawDatabase } from "../../core/src/database/node/RawDatabase.ts"
+import { rawOf } from "../../core/src/database/node/RawDatabase.ts"
 import { keyOfRead } from "../../core/src/functions/mutations/hotKeys.ts"
 import * as SlotKey from "../../core/src/rpc/SlotKey.ts"
 import { bodyOf, Denied, items, many } from "../../core/test/functions/mutations.ts"
@@ -267,7 +266,7 @@ long(test)(
   "[PG88] a mutation that loads queues behind the call that has a turn for its search",
   inShop(function* (shop) {
     yield* beginStreak(shop, [milk])
-    const { onReserve, reserve } = Context.get(shop.nodes[0]!, RawDatabase).host!
+    const { onReserve, reserve } = rawOf(shop.database).host!
     const filter = { code: { $gte: "1" } }
     const keys = [keyOfRead({ collection: "items", filter } as never)]
     yield* reserve({ transaction: "holder", keys, leaseMs: 10_000 })

@@ -46,10 +46,12 @@ export class EndedRun implements Facts {
   get hasPaused() {
     return this.tx.run.hasPaused
   }
-  get wasOvertakenLoading() {
+  get hasOnlyLoaded() {
     const { options, run } = this.tx
-    const hasLoaded = run.meter.readingMs !== undefined
-    return hasLoaded && options.external?.isOvertaken() === true && !run.pausesItself
+    return options.external !== undefined && run.meter.readingMs !== undefined && !run.pausesItself
+  }
+  get wasOvertaken() {
+    return this.tx.options.external?.isOvertaken() === true
   }
   get loadingRuns() {
     return this.#call.retries.loadingRuns

@@ -34,7 +34,7 @@ export const endSerial = (round: Round, slot: Slot, run: EndedRun): ReplyOrRetry
       call.retries.loadingRuns += 1
       return retry(call, "loaded")
     case "LeaveSerial":
-      if (run.loadingRuns > 0 && run.wasOvertakenLoading) call.node.cacheMisses.onMiss(call.service)
+      if (run.loadingRuns > 0 && run.hasOnlyLoaded) call.node.cacheMisses.onMiss(call.service)
       return leaveSerial(round, slot, run)
   }
 }

@@ -9,7 +9,8 @@ import {
 /** A successful run that nothing holds up. */
 const ordinary: Facts = {
   hasPaused: false,
-  wasOvertakenLoading: false,
+  hasOnlyLoaded: false,
+  wasOvertaken: false,
   loadingRuns: 0,
   wasStopped: false,
   lacksMemory: false,
@@ -35,7 +36,8 @@ const failed = { hasSucceeded: false }
 const abandoned = { ...failed, isRedirected: true }
 const loggedOut = { ...failed, hasSessionEnded: true }
 const tooLarge = { ...failed, isOutcomeTooLarge: true }
-const overtaken = { hasPaused: true, wasOvertakenLoading: true }
+const loaded = { hasPaused: true, hasOnlyLoaded: true }
+const overtaken = { ...loaded, wasOvertaken: true }
 const contended = { readsHotKey: true, writesGroupKey: true, writesReservedKey: true }
 
 const rows: { readonly [P in Path]: ReadonlyArray<readonly [string, Partial<Facts>, Steps[P]]> } = {
@@ -46,6 +48,8 @@ const rows: { readonly [P in Path]: ReadonlyArray<readonly [string, Partial<Fact
     ["a write of a reserved key", { writesReservedKey: true }, "Yield"],
     ["a success after a pause", { hasPaused: true }, "Append"],
     ["a write of a reserved key after a pause", { ...contended, hasPaused: true }, "LeaveSerial"],
+    ["such a write after a load", { ...contended, ...loaded }, "Yield"],
+    ["a success after a load", loaded, "Append"],
     ["writes that no serial entry takes", { ...contended, canAppend: false }, "LeaveSerial"],
     ["a success that was overtaken while it loaded", overtaken, "RunFromCache"],
     ["a run that was stopped", { ...overtaken, ...failed, wasStopped: true }, "TakeTurn"],

@@ -16,8 +16,10 @@ export type Path = "serial" | "optimistic" | "group"
 /** What is known about a run that has ended, and about its call. */
 export interface Facts {
   readonly hasPaused: boolean
-  /** The run has lost an engine's slot to another call, and has paused only to load documents. */
-  readonly wasOvertakenLoading: boolean
+  /** The run began in an engine's slot, and has paused only to load documents. */
+  readonly hasOnlyLoaded: boolean
+  /** Another call has taken that slot. */
+  readonly wasOvertaken: boolean
   /** How often `RunFromCache` has followed a run of the call, since it last left the serial order. */
   readonly loadingRuns: number
   /** The run was interrupted because it had read a hot or reserved key. */
@@ -109,12 +111,12 @@ const tables: { readonly [P in Path]: (run: Facts) => Steps[P] } = {
     if (run.isRedirected || run.hasSessionEnded || run.lacksDefaults) return "LeaveSerial"
     if (run.isOutcomeTooLarge) return "LeaveSerial"
     if (run.hasSucceeded && !run.canAppend) return "LeaveSerial"
-    if (run.wasOvertakenLoading)
+    if (run.hasOnlyLoaded && run.wasOvertaken)
       return run.loadingRuns < loadingRunsMax ? "RunFromCache" : "LeaveSerial"
     if (!run.hasSucceeded) return "Append"
     if (!run.writesReservedKey) return "Append"
     // A second run would pause again, whereas this one can wait and then commit.
-    return run.hasPaused ? "LeaveSerial" : "Yield"
+    return run.hasPaused && !run.hasOnlyLoaded ? "LeaveSerial" : "Yield"
   },
 
   optimistic: (run) => {
