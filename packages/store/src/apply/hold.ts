@@ -48,9 +48,10 @@ const isExempt = (state: State, operation: Operation): boolean => {
   if (operation._tag === "Batch")
     return operation.operations.length > 0 && operation.operations.every(isBookkeeping)
   if (!("collection" in operation)) return false
-  // A node declares its collections and indexes at each start.
+  // A node declares its collections and indexes at each start, and cannot start without Distri's own.
   const declared = Tree.get(state.collections, operation.collection)
-  if (declared && operation._tag === "CreateCollection") return true
+  if (operation._tag === "CreateCollection")
+    return declared !== undefined || operation.collection.startsWith("distri--")
   if (declared && operation._tag === "CreateIndex") {
     const { index } = operation
     return declared.indexes.some(isSameIndex({ ...index, unique: index.unique === true }))

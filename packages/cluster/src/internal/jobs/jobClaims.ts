@@ -8,6 +8,7 @@ import { Database } from "@distri/core/database/node/Database"
 import * as JsonMarks from "@distri/core/rpc/codec/jsonMarks"
 import { keepDefect } from "@distri/core/rpc/FailureSink"
 import { maskFor } from "@distri/core/unstable/cloud/internal/failures/output"
+import * as WriteHold from "@distri/core/unstable/database/node/writeHold"
 import type { Operators, SingleOperation } from "@distri/store/command/Command"
 import * as Arr from "effect/Array"
 import * as Cause from "effect/Cause"
@@ -140,7 +141,7 @@ const withRelease = ({ unset = [], ...changes }: Operators): Operators => ({
 })
 
 /** The writes that are conditional on a claim. */
-const makeWrites = (commit: Commit) => {
+const makeWrites = (commit: Commit, host: Database["Service"]["host"]) => {
   /** False if another worker has the job by now. */
   const update = (job: Job, changes: Operators, ...more: Array<SingleOperation>) =>
     commit({
@@ -154,7 +155,10 @@ const makeWrites = (commit: Commit) => {
   const release = (job: Job, changes: Operators, ...more: Array<SingleOperation>) =>
     update(job, withRelease(changes), ...more).pipe(
       Effect.catch(({ message }) =>
-        Effect.logWarning(`a job may run again, because its outcome was not stored: ${message}`)
+        WriteHold.unlessHeld(
+          host,
+          Effect.logWarning(`a job may run again, because its outcome was not stored: ${message}`)
+        )
       ),
       Effect.asVoid
     )
@@ -242,7 +246,7 @@ export const makeClaims = Effect.fnUntraced(function* (
 ) {
   const { documents, host } = yield* Database
   const random = yield* SecureRandom
-  const writes = makeWrites(commit)
+  const writes = makeWrites(commit, host)
   const { release, remove, update } = writes
   const { drop, hold, ...leases } = yield* makeLeases(leaseMs, (job) => update(job, dueIn(leaseMs)))
 

@@ -5,6 +5,7 @@ import { chargeFiber } from "@distri/core/rpc/chargeFiber"
 import { exactJson } from "@distri/core/rpc/codec/exactJson"
 import { keepDefect } from "@distri/core/rpc/FailureSink"
 import { Witness } from "@distri/core/unstable/functions/node/Inspection"
+import * as WriteHold from "@distri/core/unstable/database/node/writeHold"
 import * as Cause from "effect/Cause"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
@@ -77,12 +78,19 @@ export const startWorkers = Effect.fnUntraced(function* (
     keepDefect(text, { cause, service: definition.name, payload: value })
     return yield* Effect.andThen(Effect.logWarning(text, cause), Effect.failCause(cause))
   })
+  const holds = node && WriteHold.watch(node.database.host!)
   const attempt = (value: unknown, { attempts, id }: Omit<JobInfo, "idempotencyKey">) =>
     Effect.flatMap(CurrentJob, (job) => {
       const info = { id, attempts, idempotencyKey: job?.idempotencyKey ?? id }
       const handling = attemptOf(who, () => handler(value, info), id)
       const running = job && hasLimits(policy) ? watched(definition, job, handling) : handling
-      return Effect.catchCause(running, (cause) => report(cause, value, info))
+      const ended = holds?.ended
+      // A move may have caused the failure, by refusing a write or the renewal of the lease.
+      return Effect.catchCause(running, (cause) =>
+        holds?.held.isOpen() || holds?.ended !== ended
+          ? Effect.interrupt
+          : report(cause, value, info)
+      )
     })
   let isStopping = false
   const work = Effect.fnUntraced(function* (worker: { isBusy: boolean }) {
@@ -109,7 +117,9 @@ export const startWorkers = Effect.fnUntraced(function* (
     isStopping = true
     const idle = fibers.filter((_, at) => !workers[at]!.isBusy)
     const ended = Effect.andThen(Fiber.interruptAll(idle), Fiber.awaitAll(fibers))
-    return Effect.timeoutOption(Effect.interruptible(ended), grace)
+    // During a move, a job runs again whether or not its handler ends.
+    const wait = node ? WriteHold.untilHeld(node.database.host!, ended) : ended
+    return Effect.timeoutOption(Effect.interruptible(wait), grace)
   })
 })
 

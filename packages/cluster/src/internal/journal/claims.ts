@@ -81,7 +81,9 @@ export const make = Effect.fnUntraced(function* (options: Options) {
   /** False if the run has changed since it was read. */
   const change = ({ document, rev }: Found<Run>, changes: Store.Changes) => {
     const operations = [Store.updateRun(document._id, { ...changes, ifRev: rev })]
-    return Effect.isSuccess(commit({ checks: [ownership.lease()!.check], operations, length: 0 }))
+    const lease = ownership.lease()
+    if (lease === undefined) return Effect.succeed(false)
+    return Effect.isSuccess(commit({ checks: [lease.check], operations, length: 0 }))
   }
   const claim = (found: Found<Run>, counts: object) =>
     Effect.flatMap(Clock.currentTimeMillis, (now) => {

@@ -41,6 +41,8 @@ export const make = Effect.fnUntraced(function* (options: Options) {
     for (const replay of active.values()) if (leaseOf(replay.claim) !== lease) replay.cut()
   }).pipe(Effect.forever, Effect.forkScoped)
 
+  ownership.onHold(() => active.forEach((replay) => replay.cut()))
+
   const start = (replay: Replay, isNew: boolean) => {
     hasActive.openUnsafe()
     const played = Effect.catchCause(play(owner, replay, isNew), (cause) =>

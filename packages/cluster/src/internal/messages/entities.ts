@@ -3,11 +3,12 @@
  * stored requests the node can read. It also puts Distri's guards around their handlers.
  */
 import { unshared } from "@distri/core/unstable/rpc/codec/unshared"
-import { Abandon } from "effect/cluster/ClusterSchema"
+import { Abandon, Persisted } from "effect/cluster/ClusterSchema"
 import * as Entity from "effect/cluster/Entity"
 import type { Sharding } from "effect/cluster/Sharding"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
+import type { Fiber } from "effect/Fiber"
 import { memoize } from "effect/Function"
 import * as Rpc from "effect/rpc/Rpc"
 import * as Schema from "effect/Schema"
@@ -81,6 +82,10 @@ export const make = (ownership: Ownership) => {
   const listeners: Array<(key: string) => void> = []
   const notify = (key: string) => listeners.forEach((listener) => listener(key))
 
+  /** The handlers of persisted messages. During a move, they cannot store their reply. */
+  const running = new Set<Fiber<unknown, unknown>>()
+  ownership.onHold(() => Array.from(running).forEach(abandonUnsafe))
+
   const obstacleTo = (request: Request): Effect.Effect<Obstacle | undefined> => {
     const { entityType } = request
     const known = registered.get(entityType)
@@ -117,7 +122,11 @@ export const make = (ownership: Ownership) => {
       const exact = ExactValues.entity(anyEntity)
       const entity = exact as unknown as AnyEntity
       const isCron = entity.type.startsWith(cronPrefix)
-      const guards = only ?? [...(isCron ? [cron.guard] : []), withMessage, guardLease(ownership)]
+      const guards = only ?? [
+        ...(isCron ? [cron.guard] : []),
+        withMessage,
+        guardLease(ownership, running)
+      ]
       const guarded = guards.reduce(
         (handlers, guard) => Effect.flatMap(handlers, (each) => guard(each, entity)),
         build as unknown as ReturnType<Guard>
@@ -168,18 +177,30 @@ export const withMessage: Guard = (handlers, { protocol, type: entityType }) =>
     return { ...handlers, ...Object.fromEntries(tags.map((tag) => [tag, handle(tag)])) }
   })
 
+const abandonUnsafe = (fiber: Fiber<unknown, unknown>) =>
+  fiber.interruptUnsafe(fiber.id, Abandon.annotation)
+
 /** As Effect does when a shard moves: the request stays for the next owner. */
 export const abandon = Effect.withFiber<never>((fiber) => {
-  fiber.interruptUnsafe(fiber.id, Abandon.annotation)
+  abandonUnsafe(fiber)
   return Effect.interruptible(Effect.never)
 })
+
+const tracked = <A, E, R>(running: Set<Fiber<unknown, unknown>>, work: Effect.Effect<A, E, R>) =>
+  Effect.withFiber((fiber) => {
+    running.add(fiber)
+    return Effect.ensuring(
+      work,
+      Effect.sync(() => running.delete(fiber))
+    )
+  })
 
 /**
  * A message may wait in its entity's mailbox while the node is frozen, so the lease is checked again when its
  * handler starts (WF14).
  */
 const guardLease =
-  ({ fence, isLeaseLive }: Ownership): Guard =>
+  ({ fence, isLeaseLive }: Ownership, running: Set<Fiber<unknown, unknown>>): Guard =>
   (handlers, { protocol }) =>
     Effect.map(Entity.CurrentAddress, ({ shardId }) => {
       const shard = shardId.toString()
@@ -187,13 +208,13 @@ const guardLease =
         const isOwner = fence(shard) !== undefined
         return isOwner && isLeaseLive() ? Effect.void : Effect.delay(isOwner ? check : abandon, 100)
       })
-      const guard = (work: object) =>
+      const guardOf = (isPersisted: boolean) => (work: object) =>
         Effect.isEffect(work)
-          ? Effect.andThen(check, work)
+          ? Effect.andThen(check, isPersisted ? tracked(running, work) : work)
           : Stream.unwrap(Effect.as(check, work as Stream.Stream<unknown>))
       return Object.fromEntries(
-        Array.from(protocol.requests.keys(), (tag) => {
-          const handler = handlers[tag]!
+        Array.from(protocol.requests, ([tag, { annotations }]) => {
+          const [handler, guard] = [handlers[tag]!, guardOf(Context.get(annotations, Persisted))]
           return [tag, (request: Entity.Request<never>) => Rpc.wrapMap(handler(request), guard)]
         })
       )

@@ -6,10 +6,13 @@
  */
 import { DbWrite } from "@distri/core/functions/DbWrite"
 import { NotCommitted, type Run } from "@distri/core/unstable/functions/node/LocalMutations"
+import { Database } from "@distri/core/database/node/Database"
+import * as WriteHold from "@distri/core/unstable/database/node/writeHold"
 import type { SingleOperation } from "@distri/store/command/Command"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
+import * as Option from "effect/Option"
 import * as Predicate from "effect/Predicate"
 import { writeAll } from "../inMutation.ts"
 
@@ -46,7 +49,7 @@ export const commitOnce = Effect.fnUntraced(function* (
   const waitAfter = ({ message }: Error) =>
     Effect.andThen(
       ++tries % triesPerWarning === triesBeforeWarning
-        ? Effect.logWarning(`${name} waits, and tries again: ${message}`)
+        ? warnUnlessHeld(`${name} waits, and tries again: ${message}`)
         : Effect.void,
       receipt.pause(pauseMsAfter(tries))
     )
@@ -71,6 +74,11 @@ export const commitOnce = Effect.fnUntraced(function* (
     else yield* waitAfter(obstacle)
   }
 })
+
+const warnUnlessHeld = (line: string) =>
+  Effect.flatMap(Effect.serviceOption(Database), (database) =>
+    WriteHold.unlessHeld(Option.getOrUndefined(database)?.host, Effect.logWarning(line))
+  )
 
 const tryOnce = (run: Run, name: string, receipt: Receipt, body: Effect.Effect<string, string>) => {
   const commit = (block: typeof body) =>

@@ -8,6 +8,7 @@ import { uniqueOnSupplied } from "../../database/collection/internal/upgrades/su
 import type { FunctionHost } from "../../database/node/FunctionHost.ts"
 import { createDeclared } from "../../database/node/internal/createDeclared.ts"
 import { handleRemovedFields } from "../../database/node/internal/removedFields.ts"
+import * as WriteHold from "../../database/node/writeHold.ts"
 import type { Documents } from "../../database/protocol/Documents.ts"
 import { isLanguageTooOld } from "../../database/protocol/internal/language.ts"
 import { CurrentStart, describeStep, type Step } from "../../StartProgress.ts"
@@ -35,8 +36,10 @@ export const createCollections = Effect.fnUntraced(function* (
   const collections = [declared, ...NodePart.provided().map((part) => part.collections)].flat()
   if (collections.length === 0) return
   const creation = yield* ensure(collections, migrateAfter === false ? [] : [declared].flat())
-  if (!hasCaughtUp) return
-  const stage = creationStage((yield* RawDatabase).documents)
+  const { documents, host } = yield* RawDatabase
+  // A move refuses new collections and indexes.
+  if (!hasCaughtUp || WriteHold.isHeld(host)) return
+  const stage = creationStage(documents)
   ;(yield* CurrentStart).stage = stage
   yield* Effect.timeoutOrElse(Fiber.join(creation), {
     duration: createTimeout,

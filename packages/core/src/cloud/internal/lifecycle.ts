@@ -8,6 +8,7 @@ import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import type * as Scope from "effect/Scope"
 import { Database } from "../../database/node/Database.ts"
+import * as WriteHold from "../../database/node/writeHold.ts"
 import { Halt } from "../../Halt.ts"
 import { LogMember, noCloudMessage } from "../../log/LogMember.ts"
 import type { Unavailable } from "../../log/ReplicatedLog.ts"
@@ -63,7 +64,7 @@ export const startNode = Effect.fnUntraced(function* (
     capacity: options.capacity,
     unreported: ComputeOnly.unreportedServices(options)
   })
-  const { integrity } = yield* Database
+  const { host, integrity } = yield* Database
   tellSimulator({ findReplicaProblem: integrity?.findProblem })
   const watchStalls = yield* publishStats(node, report, cluster)
 
@@ -92,6 +93,7 @@ export const startNode = Effect.fnUntraced(function* (
   yield* report.setState("ready")
   yield* announceState
   yield* onReady
+  if (host) WriteHold.announce(host, Effect.runForkWith(Fiber.getCurrent()!.context))
 
   if (watchStalls !== undefined) yield* Effect.forkScoped(watchStalls)
   yield* Effect.forkScoped(reportHalt(halt, report))

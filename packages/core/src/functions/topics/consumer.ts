@@ -15,6 +15,7 @@ import * as Result from "effect/Result"
 import { mutationsMax } from "@distri/store/command/Limits"
 import * as Tree from "@distri/store/tree/Tree"
 import { toWellFormed } from "@distri/store/value/Text"
+import * as WriteHold from "../../database/node/writeHold.ts"
 import type { Halt } from "../../Halt.ts"
 import { jsonText } from "../../rpc/codec/jsonText.ts"
 import { keepDefect } from "../../rpc/FailureSink.ts"
@@ -64,6 +65,7 @@ export const start = Effect.fnUntraced(function* (
   const registered = yield* Deferred.make<void>()
   const fiber = yield* Effect.forkScoped(guard(run(local, registered)))
   yield* Effect.addFinalizer(() => stop(local, fiber))
+  if (WriteHold.isHeld(host)) return
   yield* Effect.timeoutOption(Deferred.await(registered), startTimeout)
 })
 
@@ -71,6 +73,10 @@ const run = Effect.fnUntraced(function* (local: Local, registered: Deferred.Defe
   const { host, wake } = local
   while (!local.isStopping) {
     wake.closeUnsafe()
+    if (WriteHold.isHeld(host)) {
+      yield* Effect.sleep(pollMs)
+      continue
+    }
     const consumer = getConsumer(host.current(), local.id)
     if (consumer === undefined) {
       yield* attempt(register(local))
@@ -157,7 +163,7 @@ const work = Effect.fnUntraced(function* (local: Local) {
   let refusals = 0
   let faults = 0
   yield* Effect.addFinalizer(() => turn.release)
-  while (!local.isStopping) {
+  while (!local.isStopping && !WriteHold.isHeld(host)) {
     // Fails while the replica is damaged.
     const state = yield* host.stateFor({ consistency: "local" })
     const consumer = getConsumer(state, id)

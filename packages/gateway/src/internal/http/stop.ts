@@ -5,7 +5,7 @@
  * after it has sent the request, which may have run. So an open connection is closed by a response.
  */
 import { Database } from "@distri/core/database/node/Database"
-import * as Hold from "@distri/store/unstable/apply/hold"
+import * as WriteHold from "@distri/core/unstable/database/node/writeHold"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
@@ -43,10 +43,9 @@ export const stop = Effect.fnUntraced(function* (
 const heldTimeout = Duration.seconds(2)
 
 /** Whether a move holds the writes of the node in this process (PG100). */
-const isHeld = Effect.map(Effect.serviceOption(Database), (database) => {
-  const state = Option.getOrUndefined(database)?.host?.current()
-  return state !== undefined && Hold.isHeld(state)
-})
+const isHeld = Effect.map(Effect.serviceOption(Database), (database) =>
+  WriteHold.isHeld(Option.getOrUndefined(database)?.host)
+)
 
 /** Waits for `lastArrival`, and then until no request runs, within `drainTimeout`. */
 export const finishRequests = Effect.fnUntraced(function* (
