@@ -5,6 +5,7 @@ import { UserServices } from "@distri/core/cloud/UserServices"
 import type { Gate } from "@distri/core/database/caller/Gate"
 import { Database } from "@distri/core/database/node/Database"
 import { addressHeader } from "@distri/core/rpc/Limit"
+import * as WriteHold from "@distri/core/unstable/database/node/writeHold"
 import type { AccountRequest, AccountResponse } from "@distri/gateway/Accounts"
 import type { Auth, BetterAuthOptions } from "better-auth"
 import { isAPIError } from "better-auth/api"
@@ -69,12 +70,22 @@ const start = Effect.fnUntraced(function* (
     enter(() => body((auth ??= betterAuth(options))), isSure).pipe(
       Effect.provideService(Outbox.Outbox, outbox)
     )
-  byDatabase.set(yield* Database, call)
+  const database = yield* Database
+  byDatabase.set(database, call)
   // A check starts thousands of nodes, and none of them gets a request for better-auth.
   if ((yield* Simulator) !== undefined) return call
   // Only these options have the senders that plugins supply.
   const context = yield* Effect.orDie(call(({ $context }) => $context))
   if (!settings.isTest) yield* checkMail(context.options)
+  const { session } = context.options as BetterAuthOptions
+  // A failed renewal would fail its request, so a session is renewed only after a move (PG110).
+  const renewing = {
+    ...session,
+    get disableSessionRefresh() {
+      return session?.disableSessionRefresh === true || WriteHold.isHeld(database.host)
+    }
+  }
+  Object.assign(context.options, { session: renewing })
   return call
 })
 
