@@ -3,6 +3,7 @@
  * backup and restoring it.
  */
 import { type Backup, Client, TakeBackup } from "@distri/core"
+import { withPassword } from "@distri/node/unstable/internal/postgresUrl"
 import * as Command from "effect/cli/Command"
 import * as Flag from "effect/cli/Flag"
 import * as SecureRandom from "effect/crypto/SecureRandom"
@@ -106,7 +107,10 @@ const restoreToSchema = Effect.fnUntraced(function* <E, R>(
 ) {
   const { restore } = yield* loadPostgres
   const onVerified = yield* Progress.counter("verifying", undefined, formatBytes)
-  return yield* restore({ url }, bytes, { source: Files.inputNameOf(sourceName), onVerified })
+  return yield* restore({ url: yield* withPassword(url) }, bytes, {
+    source: Files.inputNameOf(sourceName),
+    onVerified
+  })
 }, Effect.scoped)
 
 /** Restores the backup in `source` to the destination `--to`. */
@@ -159,7 +163,7 @@ const copyDatabase = Effect.fnUntraced(
     }
     const bytes: Stream.Stream<Uint8Array, Error, SecureRandom.SecureRandom> =
       kindOf(from) === "postgres"
-        ? (yield* loadPostgres).take({ url: from })
+        ? (yield* loadPostgres).take({ url: yield* withPassword(from) })
         : (yield* loadJetStream).take(yield* natsOptions(from, args))
     return yield* restoreToDestination(bytes, "the snapshot", args)
   },

@@ -79,6 +79,7 @@ const loadTlsAndCloudKeys = (pathOrContents: string, sourceForErrors: string) =>
  * - `DISTRI_DATA`: the folder for its data, or `:memory:`. Default: memory, but in production a node then warns,
  *   or does not start if it has continuous backup.
  * - `DISTRI_ENGINE`: a PostgreSQL URL, which selects that engine instead of a data folder. Needs `@effect/sql-pg`.
+ *   The password may be in `PGPASSWORD`.
  * - `DISTRI_RESTORE`: the backup that a new cloud starts from. Default: none.
  * - `DISTRI_ABANDON`: lets a node start that is behind its own backup. The refusal prints the value.
  * - `DISTRI_VOTER`: `false` for a compute-only node. With `DISTRI_SELF`, it need not be in the list.

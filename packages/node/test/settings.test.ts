@@ -4,6 +4,7 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Logger from "effect/Logger"
 import { mkdirSync } from "node:fs"
+import { vi } from "vitest"
 import { newFolder } from "../../harness/newFolder.ts"
 import { Environment, LocalMachine } from "../src/internal/machine.ts"
 import { optionsIssue } from "../../core/src/cloud/internal/validation.ts"
@@ -69,6 +70,16 @@ it.effect(
         assert.notInclude(message, "s3cret")
       }
     })
+)
+
+it.effect("[PG107] in a bundle, DISTRI_ENGINE uses the engine that the bundler has injected", () =>
+  Effect.gen(function* () {
+    const urls: Array<string> = []
+    const layer = ({ url }: { readonly url: string }) => (urls.push(url), Layer.empty)
+    vi.stubGlobal("PostgresEngine", { layer })
+    yield* on({ DISTRI_ENGINE: "postgres://shop@db/shop" })(Settings.readForNode)
+    assert.deepStrictEqual(urls, ["postgres://shop@db/shop"])
+  }).pipe(Effect.ensuring(Effect.sync(vi.unstubAllGlobals)))
 )
 
 const issueWith = (more: Record<string, string>) =>

@@ -1,5 +1,6 @@
 /** `distri engine move`: moves a running cloud to PostgreSQL. `steps.ts` has the protocol. */
 import { obeysHold } from "@distri/core/unstable/cloud/MoveServices"
+import { withPassword } from "@distri/node/unstable/internal/postgresUrl"
 import * as Command from "effect/cli/Command"
 import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
@@ -13,7 +14,11 @@ import { preview } from "./preview.ts"
 import * as Steps from "./steps.ts"
 
 const flags = {
-  to: textFlag("to", "URL", "A PostgreSQL schema that is new or empty"),
+  to: textFlag(
+    "to",
+    "URL",
+    "A PostgreSQL schema that is new or empty. The password may be in PGPASSWORD"
+  ),
   dryRun: booleanFlag(
     "dry-run",
     "Shows the expected size, and what would be slow or refused on PostgreSQL. With --to, also checks the schema. Changes nothing"
@@ -39,7 +44,10 @@ const open = Effect.fnUntraced(function* (url: string | undefined) {
     catch: (error) =>
       new UserError({ issue: `${(error as Error).message}\ninstall @distri/postgres` })
   })
-  return yield* Move.open(url, yield* Progress.counter("verifying", undefined, formatBytes))
+  return yield* Move.open(
+    yield* withPassword(url),
+    yield* Progress.counter("verifying", undefined, formatBytes)
+  )
 })
 
 const nextStep =
@@ -60,7 +68,7 @@ const moveTo = Effect.fnUntraced(function* (url: string | undefined) {
   const { json, text } = summarize("", copied)
   yield* report(
     { ...json, file: undefined, moved: true },
-    `moved and verified ${text}\n${nextStep}`
+    `moved and verified ${text}\nDistri's own documents, such as jobs and events, have moved too, and are not counted.\n${nextStep}`
   )
 })
 

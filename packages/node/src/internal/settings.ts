@@ -21,6 +21,7 @@ import { checkPath, warnOfQuotedSecrets } from "./literalValues.ts"
 import { isLoopback as isLoopbackIp } from "./loopbackOnly.ts"
 import { warnOfMisspelt } from "./misspeltVariables.ts"
 import { Environment, Lookup, LocalMachine } from "./machine.ts"
+import { withPassword } from "./postgresUrl.ts"
 
 /**
  * An environment variable has a value that cannot be used. `issue` says why, and how to fix it.
@@ -140,7 +141,7 @@ const readEngine = Effect.fnUntraced(
       return yield* Effect.fail(
         'a node on PostgreSQL has no data folder, so unset DISTRI_DATA. If the folder has data, first run "distri engine move" while the old cloud runs'
       )
-    const engine = Layer.orDie((yield* importPostgres).PostgresEngine.layer({ url }))
+    const engine = Layer.orDie((yield* loadPostgres).layer({ url: yield* withPassword(url) }))
     const selected = { engine, [engineOfVariable]: engine }
     return selected
   },
@@ -148,8 +149,11 @@ const readEngine = Effect.fnUntraced(
 )
 
 interface Postgres {
-  readonly PostgresEngine: { readonly layer: (options: { url: string }) => EngineLayer<unknown> }
+  readonly layer: (options: { url: string }) => EngineLayer<unknown>
 }
+
+/** In a bundle, `--inject:distri/postgres` binds this name to the export of that module. */
+declare const PostgresEngine: Postgres | undefined
 
 /** In the package `distri`, as a package of its own, and in this repository, where a dependency would be a cycle. */
 const postgresModules = [
@@ -162,11 +166,18 @@ const postgresModules = [
 const importPostgres = Effect.firstSuccessOf(
   postgresModules.map((name) =>
     Effect.tryPromise({
-      try: (): Promise<Postgres> => import(/* @vite-ignore */ /* webpackIgnore: true */ name),
+      try: (): Promise<{ readonly PostgresEngine: Postgres }> =>
+        import(/* @vite-ignore */ /* webpackIgnore: true */ name),
       catch: () =>
-        "the engine cannot be loaded; install @effect/sql-pg, in the version of effect (4.2.1 or later). In a bundle, use the option engine instead"
+        'the engine cannot be loaded; install @effect/sql-pg, in the version of effect (4.2.1 or later). If this program is a bundle, build it again with the flag "--inject:distri/postgres" of esbuild, or keep the package distri external'
     })
   )
+)
+
+const loadPostgres = Effect.suspend(() =>
+  typeof PostgresEngine === "undefined"
+    ? Effect.map(importPostgres, (module) => module.PostgresEngine)
+    : Effect.succeed(PostgresEngine)
 )
 
 const openStorage = (variable: string, location: string) =>
