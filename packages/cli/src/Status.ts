@@ -1,7 +1,7 @@
 /** `distri nodes`, `stats` and `top`: show the state, counters and load of the nodes. */
 import { Address, Client, Diagnosis, type EngineServers, Stats, StorageStats } from "@distri/core"
 import { EngineStats, summarize } from "@distri/core/cloud/EngineStats"
-import { GetMove } from "@distri/core/unstable/cloud/MoveServices"
+import { describeHold, GetMove } from "@distri/core/unstable/cloud/MoveServices"
 import * as SingleNode from "@distri/core/unstable/cloud/SingleNode"
 import { ThreadStats } from "@distri/core/unstable/threads/ThreadStats"
 import * as Command from "effect/cli/Command"
@@ -100,21 +100,15 @@ export const describeHealth = (
         : leader.survives === 0
           ? `Writes work, but stop if one ${voterNoun} fails.`
           : `Writes work, and ${plural(leader.survives, voterNoun)} may fail.`
+  const verdict = heldFor === undefined ? engine : describeHold(heldFor)
   // The nodes stop reporting one that has been down for a while.
   const unlisted = leader?.voters.filter((voter) => !all.some(({ node }) => node === voter)) ?? []
   return [
     ...all.flatMap((one) => (hasReplied(one) ? [] : [`${one.node}: ${one.error}`])),
     ...unlisted.map((voter) => `${voter}: no node reports this voter`),
-    heldFor !== undefined
-      ? describeHold(heldFor)
-      : engine === undefined
-        ? writes
-        : `${engine.summary} ${engine.detail}`
+    verdict === undefined ? writes : `${verdict.summary} ${verdict.detail}`
   ].join("\n")
 }
-
-const describeHold = (title: string) =>
-  `Writes are held for a move to ${title}. Once "distri engine move --to URL" has finished, restart all nodes with that URL in DISTRI_ENGINE. If it was interrupted, repeat it, or add --cancel.`
 
 /** The destination of the move that holds the writes, if any. Without a majority, the read would only time out. */
 const fetchHeldFor = Effect.fnUntraced(function* (all: ReadonlyArray<NodeStatus>) {
@@ -140,7 +134,7 @@ export const nodes = Command.make(
       UP: cellOrDash(({ uptimeMs }) => formatDuration(uptimeMs)),
       VERSION: cellOrDash(({ version }) => version),
       DIGEST: cellOrDash(({ digest }) => digest),
-      STORAGE: cellOrDash(({ durability }) => durability),
+      STORAGE: cellOrDash(({ durability, node }) => serversOf.get(node)?.engine ?? durability),
       RELEASE: cellOrDash(({ release }) => release)
     })
     if (yield* JsonFlag) return
@@ -257,7 +251,8 @@ export const screen = (
   before: ReadonlyArray<Stats.Stats>,
   all: ReadonlyArray<NodeStatus>,
   engine?: Engine,
-  views?: SingleNode.Views
+  views?: SingleNode.Views,
+  heldFor?: string
 ): string => {
   const replied = all.filter(hasReplied)
   const newestVersion = Math.max(...replied.map(({ version }) => version))
@@ -292,7 +287,7 @@ export const screen = (
     TOTAL: ({ total }) => total,
     "WORST P99": ({ p99Ms }) => `${p99Ms.toFixed(1)} ms`
   })
-  return `${describeHealth(all, engine, views)}\n\n${nodeTable}\n\n${serviceTable}\n`
+  return `${describeHealth(all, engine, views, heldFor)}\n\n${nodeTable}\n\n${serviceTable}\n`
 }
 
 const clearScreen = "\u001B[H\u001B[J"
@@ -312,7 +307,8 @@ export const top = Command.make(
     for (let sample = 0; sample < count; sample += 1) {
       if (sample > 0) yield* Effect.sleep(interval)
       const all = yield* currentStats
-      const text = screen(before, all, summarize(yield* fetchServers(all)), yield* currentViews)
+      const engine = summarize(yield* fetchServers(all))
+      const text = screen(before, all, engine, yield* currentViews, yield* fetchHeldFor(all))
       const linesThatFit = text
         .split("\n", (stdout.rows || rowsIfUnknown) - 1)
         .map((line) => line.slice(0, stdout.columns || undefined))

@@ -47,8 +47,10 @@ export const preview = Effect.fnUntraced(function* (status: Status) {
     .filter(({ documents, name }) => documents > maxScanned && !name.startsWith("distri--"))
     .map(({ documents, name }) => ({ name, documents }))
   const bytes = expectedBytes(totals)
+  const { systemDocuments } = totals
+  const documents = totals.documents - systemDocuments
   const text = [
-    `expected size: about ${formatBytes(bytes)} for ${plural(totals.documents, "document")} (including Distri's own) with indexes, plus the history of changes and the write-ahead log`,
+    `expected size: about ${formatBytes(bytes)} for ${plural(documents, "document")} and ${formatNumber(systemDocuments)} of Distri's own, with indexes, plus the history of changes and the write-ahead log`,
     ...section(
       "searches without a suitable index",
       scans.map(
@@ -65,6 +67,6 @@ export const preview = Effect.fnUntraced(function* (status: Status) {
     ...(outdated.length === 0 ? [] : [`the move is refused: ${outdatedIssue(outdated)}`]),
     ...(held === undefined ? [] : [`writes are held for a move to ${held.title}`])
   ]
-  const json = { documents: totals.documents, bytes, maxScanned, scans, large, optionIssues }
+  const json = { documents, systemDocuments, bytes, maxScanned, scans, large, optionIssues }
   yield* report({ ...json, outdated, heldFor: held?.title }, text.join("\n"))
 })

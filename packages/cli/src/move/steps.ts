@@ -114,18 +114,23 @@ export const move = Effect.fnUntraced(function* <A>(
 
   const copied = yield* copy.pipe(
     Effect.onInterrupt(() => Effect.flatMap(release, (is) => onStep(is ? released : stillHeld))),
-    Effect.catch(({ message }) =>
-      Effect.flatMap(release, (is) => failCommand(`${message}\n${is ? released : stillHeld}`))
+    Effect.catch(
+      Effect.fnUntraced(function* ({ message }) {
+        if (yield* release) return yield* failCommand(`${message}\n${released}`)
+        // Another move may have begun at the same time.
+        yield* requireSame((yield* Effect.orElseSucceed(status, () => undefined))?.held, to)
+        return yield* failCommand(`${message}\n${stillHeld}`)
+      })
     )
   )
   yield* to.commit.pipe(
-    Effect.catch(({ message }) =>
-      failCommand(`${message}\nThe copy may have been committed. ${stillHeld}`)
-    )
+    Effect.onInterrupt(() => onStep(mayHaveCommitted)),
+    Effect.catch(({ message }) => failCommand(`${message}\n${mayHaveCommitted}`))
   )
   return copied
 })
 
+const mayHaveCommitted = `The copy may have been committed. ${stillHeld}`
 const released = "The move is cancelled, and the cloud accepts writes"
 
 /** Returns false if no writes are held. Without `to`, the operator vouches that the copy accepts no writes. */

@@ -6,10 +6,11 @@ import { assert, it } from "@effect/vitest"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
+import { makeSampler } from "../../../dashboard/src/internal/sampler.ts"
 import { healthChecks } from "../../../gateway/src/internal/routes/health.ts"
 import { startNode } from "../inProcess.ts"
 
-it.live("[PG103] the list of nodes and the health check name the move and the fix", () =>
+it.live("[PG103] nodes, top, the dashboard and the health check name the move and the fix", () =>
   Effect.gen(function* () {
     const { client, hold, node } = yield* start
     assert.include(yield* node.text("nodes"), "Writes work")
@@ -18,6 +19,9 @@ it.live("[PG103] the list of nodes and the health check name the move and the fi
     assert.notInclude(text, "Writes work")
     assert.include(text, `Writes are held for a move to ${title}.`)
     assert.match(text, /DISTRI_ENGINE.*--cancel/)
+    assert.match(yield* node.text("top --count 1"), /^Writes are held for a move/)
+    const sampler = yield* makeSampler(Context.get(client, Client), 1000)
+    assert.strictEqual((yield* sampler).verdict.summary, `Writes are held for a move to ${title}.`)
     for (const context of [client, Context.merge(client, node.context)]) {
       const { writes } = yield* Effect.provide(healthChecks, context)
       assert.match(yield* Effect.flip(writes), /held for a move.*DISTRI_ENGINE.*--cancel/)

@@ -1,5 +1,5 @@
 /** The hold on writes, and the steps of `distri engine move`, with a destination in memory. */
-import { Backup, Client, Disk, TakeBackup } from "@distri/core"
+import { Backup, Client, Collection, Disk, TakeBackup } from "@distri/core"
 import { Extension } from "@distri/core/cloud/Extension"
 import { Execute } from "@distri/core/database/protocol/DocumentServices"
 import { NodeTable, type NodeView } from "@distri/core/nodes/NodeTable"
@@ -13,6 +13,7 @@ import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Layer from "effect/Layer"
+import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import * as SubscriptionRef from "effect/SubscriptionRef"
 import * as Mutations from "../../../core/test/functions/mutations.ts"
@@ -89,7 +90,9 @@ simulated("[PG100] the old cloud restarts without delay, and still refuses write
     yield* withClient(Effect.andThen(write("before"), move(inMemory())))
     yield* first.crash
 
-    const [duration] = yield* Effect.timed(network.start(7401, [], options))
+    const Added = Collection.make("added", { document: Schema.Struct({ _id: Schema.String }) })
+    const changed = { ...options, collections: [Items, Added] }
+    const [duration] = yield* Effect.timed(network.start(7401, [], changed))
     assert.isBelow(Duration.toSeconds(duration), 5)
     assert.include(yield* withClient(write("after")), held)
     assert.strictEqual(yield* (yield* startClient([7401])).collection(Items).count(), 1)
@@ -245,6 +248,30 @@ test("[PG105] a cancellation is refused during the copy, for another schema, and
     hold: { move: { ...record, isSealed: false } }
   }))
     assert.notStrictEqual(yield* outcomeOf(client.call(SetMove, { key, ...late })), "ok")
+  assert.include(yield* write("a"), held)
+})
+
+test("[PG105] of two moves that begin at once, one commits, and the other names it", function* () {
+  const targets = [inMemory("a"), inMemory("b")]
+  const outcomes = yield* Effect.forEach(targets, (each) => outcomeOf(move(each)), {
+    concurrency: 2
+  })
+  const winner = outcomes.indexOf("ok")
+  assert.match(outcomes[1 - winner]!, /^writes are held for a move to another destination, schema/)
+  assert.isDefined(yield* targets[winner]!.ids)
+  assert.isUndefined(yield* targets[1 - winner]!.ids)
+  assert.include(yield* write("a"), held)
+})
+
+test("[PG103] a move that is interrupted during its commit says how to go on", function* () {
+  const [notes, isCommitting] = [[] as Array<string>, yield* Deferred.make<void>()]
+  const commit = Effect.andThen(Deferred.succeed(isCommitting, undefined), Effect.never)
+  const to = { ...(yield* inMemory().open), commit }
+  const moving = yield* Effect.forkChild(
+    Steps.move(to, (text) => Effect.sync(() => void notes.push(text)))
+  )
+  yield* Effect.andThen(Deferred.await(isCommitting), Fiber.interrupt(moving))
+  assert.match(notes.at(-1)!, /may have been committed.*repeat the command/)
   assert.include(yield* write("a"), held)
 })
 

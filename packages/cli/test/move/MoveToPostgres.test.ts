@@ -9,10 +9,13 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
+import { readFileSync, writeFileSync } from "node:fs"
 import * as Cloud from "../../../harness/cloud.ts"
 import * as FreePorts from "../../../harness/FreePorts.ts"
 import { withSharedServer } from "../../../harness/postgres/sharedServer.ts"
-import { startNode } from "../inProcess.ts"
+import { Environment } from "../../../node/src/internal/machine.ts"
+import * as Settings from "../../../node/src/internal/settings.ts"
+import { run, startNode } from "../inProcess.ts"
 import { checkKills, held, move, write } from "./support.ts"
 
 const test = withSharedServer()
@@ -92,6 +95,7 @@ test("[PG105] a finished move is cancelled once its schema is dropped", function
   const Users = Collection.make("users", { document: Schema.Struct({ _id: Schema.String }) })
   const node = yield* startNode({ collections: [Users] })
   yield* node.succeed('db add users {"_id":"before"}')
+  assert.match(yield* node.text(`${command} --dry-run`), /for 1 document and \d+ of Distri's own/)
   assert.include(yield* node.text(command), "moved and verified 1 document in 1 collection")
   assert.include(yield* node.text(command), "has finished")
   assert.include(yield* node.error(`${command} --cancel`), "drop schema")
@@ -136,6 +140,32 @@ test("[PG106] the preview says if the cloud already runs on PostgreSQL", functio
   const node = yield* startNode({ engine: engineOf(url), log: undefined })
   for (const flag of ["", ` --to ${url}`])
     assert.include(yield* node.error(`engine move --dry-run${flag}`), "already runs on PostgreSQL")
+  assert.match(yield* node.text("nodes"), /^alpha .* PostgreSQL /m)
+})
+
+test("[PG111] PGPASSWORD is the password of a URL that has none", function* ({
+  address,
+  folder,
+  sql
+}) {
+  const PGPASSWORD = "p@ss/w&rd%"
+  yield* sql(`create role secret login superuser password '${PGPASSWORD}'`)
+  const rules = `${folder}/pg_hba.conf`
+  writeFileSync(rules, `host all secret all scram-sha-256\n${readFileSync(rules, "utf8")}`)
+  yield* sql("select pg_reload_conf()")
+  const node = yield* startNode()
+  const url = `postgres://secret@${address}/postgres?schema=secret`
+  const withVariable = Effect.provideService(Environment, { PGPASSWORD })
+  assert.include(yield* node.error(`engine move --to ${url}`), "password")
+  for (const wrong of [url.replace("@", ":wrong@"), `${url}&password=wrong`])
+    assert.include(yield* withVariable(node.error(`engine move --to ${wrong}`)), "password")
+  yield* withVariable(node.succeed(`engine move --to ${url}`))
+  yield* withVariable(run(`engine copy --from ${url} --to ${url}2`)).pipe(
+    Effect.map(({ ok, stderr }) => assert.isTrue(ok, stderr))
+  )
+  const variables = { PGPASSWORD, DISTRI_ENGINE: url }
+  const { engine } = yield* Effect.provideService(Settings.readForNode, Environment, variables)
+  yield* onNode({ engine: engine! }, createItems)
 })
 
 test("[PG108] the copy accepts writes, on the storage of the old cloud", function* (postgres) {

@@ -17,6 +17,7 @@ import * as Hold from "@distri/store/unstable/apply/hold"
 import { LogIndex } from "@distri/store/value/LogIndex"
 import { redirectUnavailable, serveRead } from "../database/node/internal/redirect.ts"
 import * as Snapshots from "../database/node/internal/snapshots.ts"
+import { isSystemCollection } from "../database/node/internal/systemCollections.ts"
 import { RawDatabase } from "../database/node/RawDatabase.ts"
 import { ReadError, WriteError } from "../database/protocol/DatabaseError.ts"
 import { LogMember } from "../log/LogMember.ts"
@@ -45,9 +46,18 @@ export type Move = typeof Move.Type
 
 const Totals = Schema.Struct({
   documents: Schema.Number,
+  /** Of `documents`, those in Distri's own collections. */
+  systemDocuments: Schema.Number,
   documentBytes: Schema.Number,
   entries: Schema.Number,
   entryBytes: Schema.Number
+})
+
+/** What an operator is told about the hold for a move to `title`. */
+export const describeHold = (title: string) => ({
+  summary: `Writes are held for a move to ${title}.`,
+  detail:
+    'Once "distri engine move --to URL" has finished, restart all nodes with that URL in DISTRI_ENGINE. If it was interrupted, repeat it, or add --cancel.'
 })
 
 /** A node that offers these services obeys a hold. */
@@ -181,8 +191,12 @@ const totalsOf = (state: State): typeof Totals.Type => {
   const indexes = Array.from(Tree.entries(state.collections), ([, each]) => each.indexes).flat()
   const entryBytes = indexes.reduce((sum, { bytes }) => sum + bytes, 0)
   const entries = indexes.reduce((sum, index) => sum + Base.entryCount(index), 0)
+  const systemDocuments = Array.from(Tree.entries(state.collections))
+    .filter(([name]) => isSystemCollection(name))
+    .reduce((sum, [, collection]) => sum + Base.size(collection), 0)
   return {
     documents: state.documents,
+    systemDocuments,
     documentBytes: state.bytes - entryBytes,
     entries,
     entryBytes

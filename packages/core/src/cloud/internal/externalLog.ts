@@ -152,7 +152,7 @@ const requireSameLog = Effect.fnUntraced(function* (
   if (mismatched.length > 0)
     return yield* Effect.die(
       new Error(
-        `the cloud at ${mismatched.join(", ")} follows another log than this node's engine. A cloud cannot change its engine node by node: move its data with "distri engine copy", and stop all old nodes before you start the new ones. A node on a copy of the data must have no seeds in the original`
+        `the cloud at ${mismatched.join(", ")} follows another log than this node's engine. A cloud cannot change its engine node by node: stop all old nodes before you start the new ones, once "distri engine move" or "distri engine copy" has moved the data. A node on a copy of the data must have no seeds in the original`
       )
     )
 })

@@ -3,6 +3,7 @@ import { usesExternalEngine, type Stats } from "@distri/core/cloud/Stats"
 import type { WorkSummary } from "@distri/core/cloud/workflows/Work"
 import { describeMissing } from "@distri/core/database/protocol/MissingIndexes"
 import * as SingleNode from "@distri/core/unstable/cloud/SingleNode"
+import { describeHold } from "@distri/core/unstable/cloud/MoveServices"
 import { counted, duration, list, number, percent } from "../../page/format.ts"
 import { sum } from "../../page/series.ts"
 import { isNearlyFull } from "../../page/space.ts"
@@ -118,6 +119,8 @@ const cloudVerdict = (facts: Facts): Verdict => {
       "No node answers.",
       `Start the nodes, or check the network: ${error ?? "no node is known"}`
     )
+  const heldFor = nodes.find(({ reply }) => reply?.heldFor !== undefined)?.reply?.heldFor
+  if (heldFor !== undefined) return { level: "critical", ...describeHold(heldFor) }
   // Whether other servers, such as NATS JetStream, keep the log.
   const isLogExternal = nodes.some(
     ({ lastReply }) => lastReply && usesExternalEngine(lastReply.stats)
