@@ -153,7 +153,9 @@ const attempt = Effect.fnUntraced(function* <A, R>(
   }
   const error = Object(Cause.squash(exit.cause))
   if (error.name === "InvariantViolation") return yield* Effect.die(error)
-  const isTransient = isLogFault(error) || task.isTransient?.(error) === true
+  // A log that stops interrupts the requests that wait for it.
+  const isTransient =
+    Cause.hasInterruptsOnly(exit.cause) || isLogFault(error) || task.isTransient?.(error) === true
   const backoff = task.backoff ?? (isTransient ? Agenda.transientBackoff : Agenda.defaultBackoff)
   const nowMs = yield* monotonicMs
   agenda.set(item, Agenda.afterFailure(agenda.get(item), backoff, nowMs))

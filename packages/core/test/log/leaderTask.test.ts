@@ -86,7 +86,8 @@ simulated("[LT2] a change during the listing is not missed", () =>
 simulated.each([
   ["an error", Effect.fail(new Error("broken")), 1],
   ["a defect", Effect.die(new Error("broken")), 1],
-  ["a fault", Effect.fail(new Unavailable({ reason: "NoLeader" })), 0]
+  ["a fault", Effect.fail(new Unavailable({ reason: "NoLeader" })), 0],
+  ["an interruption", Effect.interrupt, 0]
 ] as const)("[LT3] an item that fails blocks no other, and is retried: %#", ([, fail, warnings]) =>
   Effect.gen(function* () {
     const node = makeNode()
