@@ -7,6 +7,7 @@ import { ClusterSchema, Entity, Singleton } from "effect/cluster"
 import { Rpc } from "effect/rpc"
 import { Activity } from "effect/workflow"
 import { simulated } from "../../harness/simulated.ts"
+import { long } from "../../harness/tags.ts"
 import { CronJob, Queue, transact } from "../src/index.ts"
 import { eventually } from "./cloud.ts"
 import { Flow, makeCloud, step, write, written } from "./runners.ts"
@@ -121,3 +122,14 @@ simulated.each([0.1, 0.8, 2, 60])(
       assertSaidOnce(logs)
     })
 )
+
+for (const setup of [{ nodes: 3 }, { language: 3 }] as const)
+  long(simulated)(`[PG110] work goes on after a short hold, with ${JSON.stringify(setup)}`, () =>
+    Effect.gen(function* () {
+      const { deploy, run } = yield* makeCloud({ ...setup, options })
+      yield* deploy(program(1000))
+      yield* Effect.sleep("3 seconds")
+      yield* run(Effect.andThen(submit, Effect.delay(hold, 300)))
+      yield* run(Effect.andThen(Effect.delay(cancel, 1200), allHaveRun))
+    })
+  )

@@ -61,24 +61,9 @@ export const startWorkers = Effect.fnUntraced(function* (
     onFailed: onFailed && commitWith(node!, definition, onFailed)
   }
   const who = whoOf(definition)
-  const report = Effect.fnUntraced(function* (
-    given: Cause.Cause<unknown>,
-    value: unknown,
-    info: JobInfo
-  ) {
-    const [job, error] = [yield* CurrentJob, Cause.squash(given)]
-    if (job) job.decoded.value = value
-    if (error instanceof ResultUnreadable || (job && node && (yield* wasStopped(node, job, error))))
-      return yield* Effect.failCause(given)
-    // A worker that is stopped does not get here. An interrupted attempt would be repeated at once, without end.
-    const cause = Cause.hasInterruptsOnly(given)
-      ? Cause.die(new Error(`${who} has interrupted itself`))
-      : given
-    const text = `attempt ${info.attempts} of the job ${JSON.stringify(info.id)} of the queue ${definition.name} has failed`
-    keepDefect(text, { cause, service: definition.name, payload: value })
-    return yield* Effect.andThen(Effect.logWarning(text, cause), Effect.failCause(cause))
-  })
+  const report = makeReport(definition, node)
   const holds = node && WriteHold.watch(node.database.host!)
+  const wasHeldSince = (ended?: number) => holds?.held.isOpen() || holds?.ended !== ended
   const attempt = (value: unknown, { attempts, id }: Omit<JobInfo, "idempotencyKey">) =>
     Effect.flatMap(CurrentJob, (job) => {
       const info = { id, attempts, idempotencyKey: job?.idempotencyKey ?? id }
@@ -87,9 +72,7 @@ export const startWorkers = Effect.fnUntraced(function* (
       const ended = holds?.ended
       // A move may have caused the failure, by refusing a write or the renewal of the lease.
       return Effect.catchCause(running, (cause) =>
-        holds?.held.isOpen() || holds?.ended !== ended
-          ? Effect.interrupt
-          : report(cause, value, info)
+        wasHeldSince(ended) ? Effect.interrupt : report(cause, value, info)
       )
     })
   let isStopping = false
@@ -116,12 +99,32 @@ export const startWorkers = Effect.fnUntraced(function* (
   yield* Effect.addFinalizer(() => {
     isStopping = true
     const idle = fibers.filter((_, at) => !workers[at]!.isBusy)
-    const ended = Effect.andThen(Fiber.interruptAll(idle), Fiber.awaitAll(fibers))
-    // During a move, a job runs again whether or not its handler ends.
-    const wait = node ? WriteHold.untilHeld(node.database.host!, ended) : ended
-    return Effect.timeoutOption(Effect.interruptible(wait), grace)
+    return withinGrace(node, Effect.andThen(Fiber.interruptAll(idle), Fiber.awaitAll(fibers)))
   })
 })
+
+/** The function logs the failure of an attempt, and fails again. */
+const makeReport = (definition: Definition, node: Blocks["Service"] | undefined) =>
+  Effect.fnUntraced(function* (given: Cause.Cause<unknown>, value: unknown, info: JobInfo) {
+    const [job, error] = [yield* CurrentJob, Cause.squash(given)]
+    if (job) job.decoded.value = value
+    if (error instanceof ResultUnreadable || (job && node && (yield* wasStopped(node, job, error))))
+      return yield* Effect.failCause(given)
+    // A worker that is stopped does not get here. An interrupted attempt would be repeated at once, without end.
+    const cause = Cause.hasInterruptsOnly(given)
+      ? Cause.die(new Error(`${whoOf(definition)} has interrupted itself`))
+      : given
+    const text = `attempt ${info.attempts} of the job ${JSON.stringify(info.id)} of the queue ${definition.name} has failed`
+    keepDefect(text, { cause, service: definition.name, payload: value })
+    return yield* Effect.andThen(Effect.logWarning(text, cause), Effect.failCause(cause))
+  })
+
+/** During a move, a job runs again whether or not its handler ends, so there is no grace. */
+const withinGrace = (node: Blocks["Service"] | undefined, ended: Effect.Effect<unknown>) =>
+  Effect.timeoutOption(
+    Effect.interruptible(node ? WriteHold.untilHeld(node.database.host!, ended) : ended),
+    grace
+  )
 
 /** A job that does not decode, or for which the program's function fails, gets no group. */
 const groupOfJob = ({ policy: { groupOf }, schema }: Definition, job: Job) =>
