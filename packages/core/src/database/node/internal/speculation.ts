@@ -44,7 +44,7 @@ export interface Slot {
   /** Whether all that `draft` shows has committed. A transaction that was not appended must wait for this. */
   readonly awaitCommitted: () => Effect.Effect<boolean>
   /** Present if an engine keeps the documents (`externalSlots.ts`). */
-  readonly external?: Pick<ExternalSlot, "isLost" | "run">
+  readonly external?: Pick<ExternalSlot, "isLost" | "isOvertaken" | "run">
 }
 
 export interface SerialCommit {
