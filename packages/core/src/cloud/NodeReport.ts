@@ -10,6 +10,7 @@ import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Ref from "effect/Ref"
+import * as Hold from "@distri/store/unstable/apply/hold"
 import { Database } from "../database/node/Database.ts"
 import { LogMember, type LogStatus } from "../log/LogMember.ts"
 import { ReplicatedLog } from "../log/ReplicatedLog.ts"
@@ -82,11 +83,16 @@ const readDetailedStats = Effect.flatMap(readers, ({ detailedStats }) => detaile
 export const layerStats = Layer.mergeAll(
   StatsService.toLayer(() => Effect.map(readDetailedStats, ({ stats }) => stats)),
   DetailedStats.toLayer(() => readDetailedStats),
-  DashboardStats.toLayer(() =>
-    Effect.zipWith(readers, currentCaller, ({ server }, caller) => ({
-      errors: server.errorCounts(),
-      maySeeWork: server.mayCall(SummarizeWork._tag, caller)
-    }))
+  DashboardStats.toLayer(
+    Effect.fnUntraced(function* () {
+      const [{ server }, caller, { host }] = [yield* readers, yield* currentCaller, yield* Database]
+      const title = host && (Hold.find(host.current())?.document["title"] as string | undefined)
+      return {
+        errors: server.errorCounts(),
+        maySeeWork: server.mayCall(SummarizeWork._tag, caller),
+        ...(title && { heldFor: maySeeCollections(server.mayCall, caller) ? title : "PostgreSQL" })
+      }
+    })
   ),
   Diagnosis.toLayer(() => Effect.flatMap(readers, ({ diagnose }) => diagnose)),
   EngineStats.toLayer(

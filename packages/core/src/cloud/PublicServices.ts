@@ -41,7 +41,9 @@ export class DashboardStats extends Service.make("distri/DashboardStats", {
       Schema.Struct({ service: Schema.String, type: Schema.String, count: Schema.Number })
     ),
     /** Whether the caller may use the services for workflows. Trying one would count as a refusal. */
-    maySeeWork: Schema.Boolean
+    maySeeWork: Schema.Boolean,
+    /** Present while a move holds the writes. It names the server only to a caller that may see the collections. */
+    heldFor: Schema.optionalKey(Schema.String)
   }),
   repeat: "read",
   always: true

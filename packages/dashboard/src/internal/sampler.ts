@@ -10,7 +10,6 @@ import { MissingIndexes } from "@distri/core/database/protocol/MissingIndexes"
 import type { UpdateInfo } from "@distri/core/rpc/UpdateInfo"
 import { Address } from "@distri/core/transport/Address"
 import { hasThreads, ThreadStats } from "@distri/core/unstable/threads/ThreadStats"
-import { GetMove, obeysHold } from "@distri/core/unstable/cloud/MoveServices"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
@@ -122,7 +121,7 @@ const poll = Effect.fnUntraced(function* ({ call, nodes }: Client["Service"]) {
   const samples = yield* Effect.forEach(
     yield* readReports,
     (info) =>
-      Effect.map(orUndefined(Effect.flatMap(fetchStats(info), withHold(call, info))), (reply) => ({
+      Effect.map(orUndefined(fetchStats(info)), (reply) => ({
         info,
         // Another node may have taken over the address.
         reply: reply?.stats.node === info.node ? reply : undefined
@@ -131,12 +130,3 @@ const poll = Effect.fnUntraced(function* ({ call, nodes }: Client["Service"]) {
   )
   return { atMs, samples, error } satisfies Overview.Poll
 })
-
-/** The read is linearizable, so only a leader with a majority answers it in time. */
-const withHold = (call: Client["Service"]["call"], info: UpdateInfo) => (reply: Reply) =>
-  reply.stats.role === "leader" && reply.stats.survives >= 0 && obeysHold(info)
-    ? Effect.match(call(GetMove, undefined, { node: Address.make(info.address), timeout }), {
-        onSuccess: ({ held }): Reply => ({ ...reply, heldFor: held?.title }),
-        onFailure: () => reply
-      })
-    : Effect.succeed(reply)

@@ -24,8 +24,6 @@ export type Reply = Partial<Stats.Detailed & Extras> & {
   readonly storage?: typeof StorageStats.successSchema.Type | undefined
   readonly missingIndexes?: ReadonlyArray<MissingIndex> | undefined
   readonly threadPools?: ReadonlyArray<PoolStats> | undefined
-  /** The destination of the move that holds the writes. Only the leader is asked. */
-  readonly heldFor?: string | undefined
   readonly kinds?: ReadonlyArray<ServiceKind> | undefined
 }
 
