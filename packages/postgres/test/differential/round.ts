@@ -25,7 +25,10 @@ export const openSchema = Effect.fnUntraced(function* (url: string) {
     Effect.provideService(References.MinimumLogLevel, "Error"),
     Effect.orDie
   )
-  const drop = server.query({ sql: `drop schema ${server.schema} cascade` })
+  // A statement of a stopped node may still be running. If the two deadlock, the server must end that one.
+  const drop = server.query({
+    sql: `do $$ begin set local deadlock_timeout = '1min'; drop schema ${server.schema} cascade; end $$`
+  })
   yield* Effect.addFinalizer(() => Effect.orDie(drop))
   return server
 })
