@@ -99,6 +99,8 @@ const withDriverAt = (release: string) => [
   // What the record of 0.2.0 has used.
   "better-auth@1.7.30",
   "@better-auth/api-key@1.7.29",
+  // Otherwise npm gives the plugin a newer core than that of better-auth, and their types differ.
+  "@better-auth/core@1.7.30",
   "vitest@5.1.1",
   peer("@aws-sdk/client-s3"),
   // docs/guides/runtimes.md names this version, and those of Bun and Deno.
