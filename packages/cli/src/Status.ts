@@ -1,7 +1,8 @@
 /** `distri nodes`, `stats` and `top`: show the state, counters and load of the nodes. */
 import { Address, Client, Diagnosis, type EngineServers, Stats, StorageStats } from "@distri/core"
 import { EngineStats, summarize } from "@distri/core/cloud/EngineStats"
-import { describeHold, GetMove } from "@distri/core/unstable/cloud/MoveServices"
+import { DashboardStats } from "@distri/core/cloud/PublicServices"
+import { describeHold } from "@distri/core/unstable/cloud/MoveServices"
 import * as SingleNode from "@distri/core/unstable/cloud/SingleNode"
 import { ThreadStats } from "@distri/core/unstable/threads/ThreadStats"
 import * as Command from "effect/cli/Command"
@@ -110,11 +111,10 @@ export const describeHealth = (
   ].join("\n")
 }
 
-/** The destination of the move that holds the writes, if any. Without a majority, the read would only time out. */
+/** The destination of the move that holds the writes, if any. */
 const fetchHeldFor = Effect.fnUntraced(function* (all: ReadonlyArray<NodeStatus>) {
   const leader = Stats.leaderOf(all.filter(hasReplied))
-  if (leader === undefined || leader.survives < 0) return undefined
-  return (yield* fetchFrom(GetMove)(leader))?.held?.title
+  return leader && (yield* fetchFrom(DashboardStats)(leader))?.heldFor
 })
 
 export const nodes = Command.make(
@@ -160,7 +160,7 @@ export const nodes = Command.make(
 
 /** Undefined if the node does not answer or lacks the service, as one of an earlier release may. */
 const fetchFrom = <
-  S extends typeof StorageStats | typeof Diagnosis | typeof ThreadStats | typeof GetMove
+  S extends typeof StorageStats | typeof Diagnosis | typeof ThreadStats | typeof DashboardStats
 >(
   service: S
 ) =>
