@@ -177,6 +177,9 @@ long(test)(
   "[PG87] calls that are sent again fail one commit, not one each",
   inShop(function* (shop) {
     yield* beginStreak(shop)
+    // The distrust of keys then lasts on a slow machine too.
+    const now = vi.spyOn(performance, "now").mockReturnValue(performance.now())
+    onTestFinished(() => now.mockRestore())
     const calls = ["a", "b", "c"].map((slot) =>
       shop.mutate(next, { idempotencyKey: SlotKey.format({ slot, seq: 1 }) })
     )
