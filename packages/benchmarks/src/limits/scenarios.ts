@@ -150,17 +150,17 @@ const million: Scenario = (client) => {
       create({ indexes: [indexOn("n"), indexOn("city")] }),
       add
     ),
-    "update at the limit": update(1, { inc: { n: 1 } }),
+    "update one document": update(1, { inc: { n: 1 } }),
     "count without an index": count({ text: "y" }),
     "deleteAll, 198 clauses, no match": deleteAll(largestOrFilter((n) => ({ text: `${n}` }))),
     "deleteAll of 10,000": deleteAll({ n: { $gte: 500_000 } })
   }
 }
 
-/** Fills the database to its limit on bytes. The node needs a heap of 4 GiB. */
+/** Fills the database to its default limit, which is above 1 GiB. The node needs a heap of 4 GiB. */
 const gibibyte: Scenario = (client) => {
   const { count, create, deleteAll, execute, fill } = makeOperations(client)
-  const add = fill(10_000, 100, (n) => ({ n, text: `${n}`.padStart(1050, "x") })).pipe(
+  const add = fill(20_000, 100, (n) => ({ n, text: `${n}`.padStart(1050, "x") })).pipe(
     // A `DatabaseFull` below 1 GiB becomes another error, which `rejected` does not accept.
     Effect.mapError((error) =>
       error instanceof DatabaseFull && error.bytes < 2 ** 30
@@ -169,7 +169,7 @@ const gibibyte: Scenario = (client) => {
     )
   )
   return {
-    "add documents of 1 KiB up to 1 GiB": Effect.andThen(
+    "add documents of 1 KiB until the database is full": Effect.andThen(
       create({ indexes: [indexOn("n")] }),
       rejected("DatabaseFull", add)
     ),

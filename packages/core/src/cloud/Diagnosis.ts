@@ -20,6 +20,8 @@ export class Diagnosis extends Service.make("distri/Diagnosis", {
       Schema.Struct({
         /** At 1, writes that add data are refused. */
         utilization: Schema.Number,
+        /** Absent up to 0.5.0. */
+        isFull: Schema.optionalKey(Schema.Boolean),
         /** The nearest limit: `maxBytes`, `maxDocuments` or `memory`. */
         limit: Schema.String,
         documents: Schema.Number,
@@ -35,7 +37,17 @@ export class Diagnosis extends Service.make("distri/Diagnosis", {
             indexBytes: Schema.Number
           })
         ),
-        cure: Schema.String
+        cure: Schema.String,
+        /** At the current rate. Absent if the database is full or does not grow, and in a node's first minutes. */
+        forecast: Schema.optionalKey(
+          Schema.Struct({
+            fullInMs: Schema.Number,
+            /** Whether the node warns of it. */
+            isSoon: Schema.Boolean,
+            /** The one that grows fastest. Only for the operator. */
+            collection: Schema.optionalKey(Schema.String)
+          })
+        )
       })
     ),
     /** The last ten that the node has seen, oldest first. `reason` is a sentence whose subject is `from`. */

@@ -182,6 +182,11 @@ export class ServiceFailed extends Schema.TaggedError<ServiceFailed>()("ServiceF
   node: Schema.String,
   reference: Schema.String
 }) {
+  /** If the database has refused a write or a read of the handler, the tag of that error, such as `DatabaseFull`. */
+  get code(): string | undefined {
+    return /^[\w-]+: (\w+): /.exec(this.reference)?.[1]
+  }
+
   override get message() {
     const [, id, text] = /^([\w-]+): (.*)$/s.exec(this.reference) ?? []
     return text === undefined

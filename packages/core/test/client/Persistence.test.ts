@@ -233,11 +233,11 @@ onPostgres(long(test))(
 )
 
 onPostgres(test)(
-  "[RT9] in a full database the cache stores nothing, and keeps no outdated value",
+  "[RT9] in a full database the cache stores no more, and keeps no outdated value",
   function* () {
     const store = yield* cacheOn((yield* onNode({ databaseLimits: { maxBytes: 1000 } })).cloud)
     yield* store.set("a", { text: "x".repeat(1000) }, undefined)
-    yield* store.set("a", { text: "new" }, undefined)
+    yield* store.set("a", { text: "y".repeat(2000) }, undefined)
     assert.isUndefined(yield* store.get("a"))
   }
 )

@@ -4,8 +4,10 @@ import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import * as Layer from "effect/Layer"
+import * as Logger from "effect/Logger"
 import * as Metric from "effect/Metric"
 import { Client } from "../../src/client/Client.ts"
+import { Diagnosis } from "../../src/cloud/Diagnosis.ts"
 import * as Prometheus from "../../src/Prometheus.ts"
 import { Transport } from "../../src/transport/Transport.ts"
 import { simulated } from "../../../harness/simulated.ts"
@@ -138,4 +140,29 @@ simulated("[OB9] adds each suffix once, also to the application's metrics", () =
       yield* Metric.update(Metric.counter(name, { attributes: { unit: "By" } }), 1)
     assert.deepStrictEqual((yield* scrape)("_sent_bytes_total "), [1, 1, 1])
   }).pipe(Effect.provide(Isolated))
+)
+
+simulated("[FL7] a node forecasts its growth in its log, its stats and its metrics", () =>
+  Effect.gen(function* () {
+    const lines: Array<string> = []
+    const logger = Logger.layer([Logger.make(({ message }) => lines.push(String(message)))])
+    yield* Effect.provide(startNode(1, [], { databaseLimits: { maxDocuments: 2000 } }), logger)
+    const { call, documents } = yield* startClient([1], 1)
+    yield* documents.execute(create)
+    assert.deepEqual((yield* scrape)("distri_database_time_to_full_seconds"), [365 * 86_400])
+    yield* Effect.replicateEffect(Effect.delay(documents.execute(add), "10 seconds"), 33)
+
+    const warnings = lines.filter((line) => line.includes("at the current rate"))
+    assert.lengthOf(warnings, 1)
+    assert.match(
+      warnings[0]!,
+      /full in [56] hours.*notes grows fastest.*option keep.*maxDocuments.*distri engine move/
+    )
+    const { forecast } = (yield* call(Diagnosis, undefined)).database!
+    assert.closeTo(forecast!.fullInMs / 1000, 19_670, 700)
+    // This client is not the operator.
+    assert.hasAllKeys(forecast, ["fullInMs", "isSoon"])
+    assert.closeTo((yield* scrape)("distri_database_time_to_full_seconds")[0]!, 19_670, 700)
+    assert.deepEqual((yield* scrape)("distri_database_fastest_growing", '"notes"'), [1])
+  }).pipe(Effect.scoped, Effect.provide(Isolated))
 )

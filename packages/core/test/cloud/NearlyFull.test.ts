@@ -15,7 +15,7 @@ simulated("[PG19] a node warns at 70 % and at 90 %, and a full database names th
       execute({ _tag: "CreateCollection", collection: "notes" }),
       Effect.flip(Effect.forever(Effect.andThen(add, Effect.sleep("3 seconds"))))
     )
-    assert.match((yield* fill).message, /database is full.*PostgreSQL.*distri engine copy/)
+    assert.match((yield* fill).message, /database is full.*PostgreSQL.*distri engine move/)
     yield* execute({ _tag: "DeleteCollection", collection: "notes" })
     yield* Effect.sleep("3 seconds")
     yield* fill

@@ -94,6 +94,18 @@ test("[BK14] backups still hold files once the schedule is gone, and the log say
   assert.include(lines.join(), "delete the folder backups")
 })
 
+test("[FL2] backups continue in a full database", function* (bucket) {
+  const node = yield* start(7401, bucket, { databaseLimits: { maxBytes: 1000 } })
+  const { execute } = node.client.documents
+  const add = execute({ _tag: "AddDocument", collection: "a", document: { t: "x".repeat(5000) } })
+  yield* Effect.andThen(execute({ _tag: "CreateCollection", collection: "a" }), add)
+  assert.strictEqual((yield* Effect.flip(add))._tag, "DatabaseFull")
+  yield* Effect.sleep("31 seconds")
+  const { backupAgeMs, problem } = yield* node.stats
+  assert.isUndefined(problem)
+  assert.isAtMost(backupAgeMs!, 10_000)
+})
+
 test("[SO8] a node starts and writes while its storage is down", function* (bucket) {
   bucket.failureRatio = 1
   const node = yield* start(7401, bucket, { backup: { ...backup, cron: "0 3 1 6 *" } })

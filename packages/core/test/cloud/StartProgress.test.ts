@@ -3,7 +3,8 @@ import { assert } from "@effect/vitest"
 import * as State from "@distri/store/state/State"
 import * as Effect from "effect/Effect"
 import * as Logger from "effect/Logger"
-import { warnBeforeFull } from "../../src/database/node/internal/fullness.ts"
+import { limitsOf } from "../../src/database/node/internal/limits.ts"
+import { makeMonitor } from "../../src/database/node/internal/fullness.ts"
 import { startClient } from "../../../harness/cloud.ts"
 import type { Running } from "../../../harness/network.ts"
 import { long } from "../../../harness/tags.ts"
@@ -97,8 +98,9 @@ test("[LM18] a node whose seeds are down serves only once it has loaded its own 
 test("[OB17] a node warns of a full database only once it has started", function* () {
   const progress = new StartProgress()
   const lines: Array<string> = []
-  const limits = { maxBytes: 1e9, maxDocuments: 1, heap: { utilization: () => 0 } } as never
-  const warn = warnBeforeFull(() => ({ ...State.empty, documents: 1 }), limits, false).pipe(
+  const limits = limitsOf({ maxDocuments: 1 }, false)
+  const { check } = yield* makeMonitor(() => ({ ...State.empty, documents: 1 }), limits, false)
+  const warn = check.pipe(
     Effect.provideService(CurrentStart, progress),
     Effect.provide(Logger.layer([Logger.make(({ message }) => lines.push(String(message)))]))
   )

@@ -107,6 +107,7 @@ const ungated = [
   "distri/IndexStats",
   "distri/ReplicaStats",
   "distri/MissingIndexes",
+  "distri/ListLimits",
   "distri/ReadRoster",
   "distri/Live"
 ]

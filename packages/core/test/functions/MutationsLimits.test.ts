@@ -91,7 +91,7 @@ describe("limits", () => {
       yield* cloud.run(function* () {
         yield* items.addAll([tea, { _id: "a", count: 0, text }, { _id: "b", count: 0, text }])
       })
-      yield* isDefect(cloud, () => Effect.void, "DatabaseFull")
+      yield* isDefect(cloud, () => Effect.void, "the database is full")
       const denied = yield* cloud.run(function* () {
         return yield* new Denied()
       })

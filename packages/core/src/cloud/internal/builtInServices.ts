@@ -15,6 +15,7 @@ import { NodeRequest } from "../NodeRequests.ts"
 import { DashboardStats, DetailedStats, PublicServices } from "../PublicServices.ts"
 import { ReplicaStats } from "../ReplicaStats.ts"
 import { WorkflowServices } from "../workflows/WorkflowServices.ts"
+import { ListLimits } from "./capacity.ts"
 import * as NodeList from "./nodeList.ts"
 import * as OtherReplicas from "./otherReplicas.ts"
 
@@ -27,6 +28,7 @@ const statusServices = PublicServices.add(
   IndexStats,
   ReplicaStats,
   MissingIndexes,
+  ListLimits,
   NodeList.ListNodes
 )
 

@@ -18,6 +18,12 @@ const subscribersMax = 5
 const withoutStall = ({ longest, ...usage }: Usage) =>
   longest !== undefined && longest.ms < stallMinMs ? { ...usage, longest } : usage
 
+const withoutNames = ({ forecast, ...database }: NonNullable<Reply["database"]>) => ({
+  ...database,
+  largest: [],
+  ...(forecast && { forecast: { fullInMs: forecast.fullInMs, isSoon: forecast.isSoon } })
+})
+
 /** Makes the effect that answers the current caller. */
 export const makeDiagnose = Effect.fnUntraced(function* (stalls: Stalls) {
   const { fullness, host } = yield* Database
@@ -35,7 +41,7 @@ export const makeDiagnose = Effect.fnUntraced(function* (stalls: Stalls) {
     const database = progress.stage === undefined ? fullness?.() : undefined
     const forAnyone = {
       ...(step && { loading: step.doing }),
-      ...(database && { database: { ...database, largest: [] } }),
+      ...(database && { database: withoutNames(database) }),
       leaderChanges: (leaderChanges?.recent() ?? []).map(withAge),
       stalls: stalls.recent().map(({ party: _party, ...stall }) => withAge(stall))
     }

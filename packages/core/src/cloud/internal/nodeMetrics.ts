@@ -3,6 +3,7 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as SubscriptionRef from "effect/SubscriptionRef"
 import { Database } from "../../database/node/Database.ts"
+import { fullInMaxMs } from "../../database/node/pure/Forecast.ts"
 import { cachedBytes } from "../../database/node/internal/vectorCache.ts"
 import * as LeaderChanges from "../../log/LeaderChanges.ts"
 import type { EngineServers } from "../../log/LogEngine.ts"
@@ -168,7 +169,7 @@ const registerEngine = ({ gauge }: Instruments.Instruments, servers: () => Engin
 
 const registerDatabase = (
   { counter, gauge }: Instruments.Instruments,
-  { integrity, slowQueries, usage }: Database["Service"]
+  { fullness, integrity, slowQueries, usage }: Database["Service"]
 ) => {
   if (integrity !== undefined) {
     const { status } = integrity
@@ -194,5 +195,34 @@ const registerDatabase = (
     "distri.database.utilization",
     "The highest utilization among the limits on documents, bytes and heap.",
     () => usage().utilization
+  )
+  if (fullness !== undefined) registerForecast(gauge, fullness)
+}
+
+const registerForecast = (
+  gauge: Instruments.Instruments["gauge"],
+  fullness: NonNullable<Database["Service"]["fullness"]>
+) => {
+  const named = new Set<string>()
+  let fastest: string | undefined
+  const secondsToFull = () => {
+    const { forecast, isFull } = fullness()
+    const collection = (fastest = forecast?.collection)
+    if (collection !== undefined && !named.has(collection)) {
+      named.add(collection)
+      gauge(
+        "distri.database.fastest_growing",
+        "1 for the collection that fills the database fastest.",
+        () => Number(fastest === collection),
+        { "db.collection.name": collection }
+      )
+    }
+    return isFull ? 0 : Math.round((forecast?.fullInMs ?? fullInMaxMs) / 1000)
+  }
+  gauge(
+    "distri.database.time_to_full",
+    "When the database will be full at the current rate; at most a year.",
+    secondsToFull,
+    { unit: "s" }
   )
 }

@@ -118,6 +118,8 @@ export const Job = Schema.Struct({
   /** True while a worker has it. `at` is then the end of its lease. */
   isRunning: optional(Schema.Boolean),
   waitsFor: optional(WaitReason),
+  /** It waits for room in a full database, or for a worker that does. Released clients know no other `WaitReason`. */
+  waitsForRoom: optional(Schema.Boolean),
   /** For the reason `rate`: when the next job may start. */
   waitsUntil: optional(Schema.Date)
 })
@@ -142,6 +144,8 @@ export const QueueSummary = Schema.Struct({
   oldestAt: optional(Schema.Date),
   /** Why that job waits. */
   waitsFor: optional(WaitReason),
+  /** Whether jobs of this queue wait for room in a full database. */
+  waitsForRoom: optional(Schema.Boolean),
   isPaused: optional(Schema.Boolean),
   /** The first 100 by name, and the number of all. Absent if no group is paused. */
   pausedGroups: optional(Schema.Struct({ names: Schema.Array(Schema.String), count: Schema.Int })),

@@ -46,14 +46,14 @@ import { usingInTransactions, withOnUse } from "../collection/internal/uses.ts"
 import { buildStatuses, collectionInfos, describeCollection } from "./internal/descriptions.ts"
 import * as Expiry from "./internal/expiry.ts"
 import { followRevisions } from "./internal/followRevisions.ts"
-import { type Fullness, fullnessOf, warnBeforeFull } from "./internal/fullness.ts"
+import { type Fullness, makeMonitor } from "./internal/fullness.ts"
 import { start as startChecks } from "./internal/integrity/integrity.ts"
 import { guardReads } from "../caller/internal/isolation.ts"
 import * as LiveQuery from "../caller/internal/liveQuery.ts"
 import { limitsOf, type Usage, usageOf } from "./internal/limits.ts"
 import { makeHost } from "./internal/makeHost.ts"
 import * as MissingIndexes from "./internal/missingIndexes.ts"
-import { OtherNodes } from "./internal/otherNodes.ts"
+import { CloudCapacity, OtherNodes } from "./internal/otherNodes.ts"
 import * as Pacer from "../caller/internal/pacer.ts"
 import * as Reads from "./internal/reads.ts"
 import * as Replica from "./internal/replica.ts"
@@ -101,10 +101,10 @@ export interface Options {
   readonly compactAfterBytes?: number | undefined
   /**
    * Soft limit on the total size of documents and index entries. Writes that add more get `DatabaseFull`.
-   * In memory, an entry of an index on `$words` counts 8 bytes. Default 1 GiB.
+   * In memory, an entry of an index on `$words` counts 8 bytes. Default: none, or 1 GiB if `memory` is unknown.
    */
   readonly maxBytes?: number | undefined
-  /** Soft limit on the number of documents. Default 1,000,000. */
+  /** Soft limit on the number of documents. Default: none, or 1,000,000 if `memory` is unknown. */
   readonly maxDocuments?: number | undefined
   /**
    * Soft limit on the write results that are stored for retries until their session acknowledges them.
@@ -217,7 +217,7 @@ export class Database extends Context.Service<
 
     /** The size of the database, and how close it is to its limits. */
     readonly usage?: () => Usage
-    /** Like `usage`, with the nearest limit and the largest collections. */
+    /** Like `usage`, with the nearest limit, the largest collections and a forecast. */
     readonly fullness?: () => Fullness
 
     /** The reads of this node that have examined far more documents than they returned. */
@@ -295,7 +295,7 @@ const startParts = Effect.fnUntraced(function* (options: Options) {
   replica.subscribe(slowQueries.onState)
   const reads = yield* Reads.make(replica, cursors, home, slowQueries.observe)
   const { documents: external } = yield* ReplicatedLog
-  const limits = limitsOf(options, external !== undefined)
+  const limits = limitsOf(options, external !== undefined, (yield* CloudCapacity)?.current)
   replica.subscribe(limits.heap.observe)
   const writes = yield* Writes.make(replica, limits, options.maxScanned)
   const watches = yield* Watch.make({ ...reads, changes, replica, home, external })
@@ -303,8 +303,8 @@ const startParts = Effect.fnUntraced(function* (options: Options) {
   yield* Effect.forkScoped(logSnapshots.writeWhenRequested(replica.state))
   const missingIndexes = MissingIndexes.make(replica, reads)
   const sweepSnapshots = Effect.map(Clock.currentTimeMillis, transactionSnapshots.sweep)
-  const warn = warnBeforeFull(replica.current, limits, external !== undefined)
-  const eachSecond = Effect.all([reads.sweep, sweepSnapshots, warn, missingIndexes.check])
+  const { check, fullness } = yield* makeMonitor(replica.current, limits, external !== undefined)
+  const eachSecond = Effect.all([reads.sweep, sweepSnapshots, check, missingIndexes.check])
   yield* Expiry.run(replica, eachSecond, writes.cascadeGate)
   yield* BuildSteps.run(replica, limits, reads.run, writes.enableLanguage)
   const transactions = yield* startTransactions(reads, transactionSnapshots, home)
@@ -314,6 +314,7 @@ const startParts = Effect.fnUntraced(function* (options: Options) {
   return {
     checks,
     followers,
+    fullness,
     ...transactions,
     limits,
     maxScanned: options.maxScanned,
@@ -401,7 +402,7 @@ const make = Effect.fnUntraced(function* (options: Options) {
     running: replica.ensureRunning,
     ...parts.checks,
     usage: () => usageOf(replica.current(), limits),
-    fullness: () => fullnessOf(replica.current(), limits, external !== undefined),
+    fullness: parts.fullness,
     slowQueries: parts.slowQueries,
     collections: Effect.map(replica.state, collectionInfos),
     follow: followRevisions(replica, external?.resident),

@@ -22,6 +22,7 @@ import type { PacedReads } from "./internal/pacedReads.ts"
 import type { MissingIndexes } from "./internal/missingIndexes.ts"
 import type { ReadConsistency } from "./internal/readConsistency.ts"
 import type { ChangeListener } from "./internal/replica.ts"
+import type { Growth } from "./internal/limits.ts"
 import type { Observe } from "./internal/slowQueries.ts"
 import type { Slot } from "./internal/speculation.ts"
 import type { Warn } from "./internal/warnings.ts"
@@ -33,8 +34,8 @@ export interface Commit {
   readonly sender: Sender
   /** Differs for each commit, because a log engine may drop an append whose id it has seen. */
   readonly id: string
-  /** Whether a dry run of the writes made the database larger. If not, a full database accepts it. */
-  readonly grows: boolean
+  /** False if the writes do not make the database larger, so that a full one accepts them. */
+  readonly grows: Growth
   readonly timeoutMs: number
   /** Gets the size of the command. */
   readonly onEncoded?: ((bytes: number) => void) | undefined

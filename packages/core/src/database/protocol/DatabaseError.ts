@@ -10,7 +10,7 @@ import { Ambiguous, TooLarge, Unavailable } from "../../log/requestErrors.ts"
 import { Overloaded } from "../../rpc/RpcError.ts"
 
 /**
- * The database has reached its size or memory limit. Nothing was written; deleting still works.
+ * The database has reached its size or memory limit. Nothing was written. Writes that do not make it fuller still work.
  *
  * @category errors
  * @since 0.1.0
@@ -20,7 +20,7 @@ export class DatabaseFull extends Schema.TaggedError<DatabaseFull>()("DatabaseFu
   bytes: Schema.Natural
 }) {
   override get message() {
-    return `the database is full (${this.documents} documents, ${this.bytes} bytes); delete documents, raise databaseLimits (default: 1,000,000 documents and 1 GiB), or, if below those limits, give each node more memory (--max-old-space-size, and twice that for its container). To outgrow memory, move to PostgreSQL: see "distri engine copy --help"`
+    return `the database is full (${this.documents} documents, ${this.bytes} bytes); delete documents, bound a collection with the option keep, give each node more memory or higher databaseLimits, or move to PostgreSQL: see "distri stats" and "distri engine move --help"`
   }
 }
 

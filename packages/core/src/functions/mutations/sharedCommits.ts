@@ -227,7 +227,7 @@ const commit = (node: Node, group: Group): Effect.Effect<ReadonlyArray<Verdict>>
     },
     sender: { _tag: "System" },
     id: newId(),
-    grows: group.some(({ tx }) => grows(tx)),
+    grows: grows(...group.map(({ tx }) => tx)),
     timeoutMs: Math.max(...group.map(({ round }) => timeoutOf(round.call)))
   })
   /** `left` counts the mutations that have committed. */

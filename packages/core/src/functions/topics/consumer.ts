@@ -18,6 +18,7 @@ import { toWellFormed } from "@distri/store/value/Text"
 import * as WriteHold from "../../database/node/writeHold.ts"
 import type { Halt } from "../../Halt.ts"
 import { jsonText } from "../../rpc/codec/jsonText.ts"
+import { isDatabaseFull, logFull } from "../../rpc/databaseFull.ts"
 import { keepDefect } from "../../rpc/FailureSink.ts"
 import { Redirect } from "../../rpc/RequestContext.ts"
 import * as HotKeys from "../mutations/hotKeys.ts"
@@ -219,6 +220,7 @@ const recordFailure = Effect.fnUntraced(function* (
   yield* host.write(updateConsumer(id, { if: { holder: host.node, handled } }, freed))
   // A runner of `@distri/cluster` that starts or stops beside the consumer is no fault.
   if (isRedirect && count < lastingFailures) return
+  if (isDatabaseFull(cause)) return yield* logFull(id, `the consumer ${id} waits`)
   const line = `the consumer ${id} has failed on the event ${event} (attempt ${count}), and retries it while later events wait: ${message}. If that lasts, deploy a handler and a schema that accept the event, or run: distri consumers skip ${id} ${event}`
   // Decoded, so that the log can mask its secrets. The schema may be what has thrown.
   const payload = Result.getOrUndefined(

@@ -272,7 +272,7 @@ const commit = (host: Host, { language }: State, done: ReadonlyArray<Handled>) =
     operation: language < 3 ? mutations[0]!.batch : { _tag: "CommitMutations", mutations },
     sender: { _tag: "System" },
     id: host.newId(),
-    grows: done.some(({ tx }) => grows(tx)),
+    grows: grows(...done.map(({ tx }) => tx)),
     timeoutMs: commitTimeoutMs,
     // All but the last event have less than `roundMaxBytes`.
     onEncoded: (bytes) =>

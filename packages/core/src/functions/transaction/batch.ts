@@ -9,17 +9,14 @@ import * as Effect from "effect/Effect"
 import type { Batch, Mutation, SingleOperation } from "@distri/store/command/Command"
 import * as Language from "@distri/store/command/Language"
 import { batchMax, readsMax } from "@distri/store/command/Limits"
-import * as Base from "@distri/store/state/Base"
-import type { State } from "@distri/store/state/State"
-import * as Tree from "@distri/store/tree/Tree"
 import { create } from "../../database/collection/internal/createCollection.ts"
+import { type Growth, growthOf } from "../../database/node/internal/limits.ts"
 import type { SerialCommit } from "../../database/node/internal/speculation.ts"
 import { eventsCollection } from "../../database/node/internal/systemCollections.ts"
 import type { WriteError } from "../../database/protocol/DatabaseError.ts"
 import type { Documents } from "../../database/protocol/Documents.ts"
 import { emptyListsNeedLanguage4 } from "../../database/protocol/internal/language.ts"
 import * as Limits from "../internal/limits.ts"
-import { Cascades } from "../references/storage.ts"
 import type { Transaction } from "./Transaction.ts"
 
 /** `position` is the number of writes that the read has seen. */
@@ -139,16 +136,6 @@ const needsLanguage4 = (tx: Transaction) => {
   return isLarge(tx) ? Limits.needsLanguage4 : undefined
 }
 
-/** Whether the writes need free space in the database. */
-export const grows = ({ draft, snapshot }: Transaction): boolean => {
-  const [before, after] = [sizeOf(snapshot), sizeOf(draft.state)]
-  return after.bytes > before.bytes || after.documents > before.documents
-}
-
-/** Without the remainders of cascades, so that a full database lets a tenant be deleted. */
-const sizeOf = ({ bytes, collections, documents }: State) => {
-  const kept = Tree.get(collections, Cascades.collection)
-  return kept
-    ? { bytes: bytes - kept.bytes, documents: documents - Base.size(kept) }
-    : { bytes, documents }
-}
+/** Whether the writes need free space in the database, and how much. */
+export const grows = (...transactions: ReadonlyArray<Transaction>): Growth =>
+  growthOf(transactions.map(({ draft, snapshot }) => ({ before: snapshot, after: draft.state })))

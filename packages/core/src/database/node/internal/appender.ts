@@ -1,15 +1,21 @@
 /** Appends commands to the log, with retries, unless they were already applied or exceed a limit. */
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
+import { applyOperation } from "@distri/store/apply/apply"
 import { findStoredResult } from "@distri/store/apply/deduplication"
+import * as Draft from "@distri/store/apply/Draft"
+import type { Operation, UserOperation } from "@distri/store/command/Command"
 import type { Result as StoreResult } from "@distri/store/command/Result"
-import * as Base from "@distri/store/state/Base"
 import type { State } from "@distri/store/state/State"
+import * as Tree from "@distri/store/tree/Tree"
 import type { LogIndex } from "@distri/store/value/LogIndex"
+import * as Work from "@distri/store/Work"
 import type { ExternalDocuments } from "../../../log/ExternalDocuments.ts"
 import { Ambiguous, type AppendError, type ReplicatedLog } from "../../../log/ReplicatedLog.ts"
+import type { Pacer } from "../../caller/internal/pacer.ts"
 import type { WriteError } from "../../protocol/DatabaseError.ts"
-import { isExemptFromLimits, limitError, type Limits, mayAddDocument } from "./limits.ts"
+import { mayAddTo } from "../pure/Reserve.ts"
+import { growthOf, isExemptFromLimits, limitError, type Limits } from "./limits.ts"
 import type { Batch, Proposal } from "./propose.ts"
 import type { Replica } from "./replica.ts"
 import { type RetryPlan, retryRejected, retryUnknown } from "./retryPolicy.ts"
@@ -45,7 +51,8 @@ export interface Appender {
 export const makeAppender = (
   log: ReplicatedLog["Service"],
   replica: Replica,
-  limits: Limits
+  limits: Limits,
+  pacer: Pacer
 ): Appender => {
   const { documents } = log
 
@@ -73,9 +80,11 @@ export const makeAppender = (
   const tryAll: Appender["tryAll"] = (batch, timeoutMs) => {
     const { proposals } = batch
     const known = proposals.map((each) => knownResult(replica.current(), each, limits))
-    if (documents === undefined || !known.some(isRefused)) return appendAll(batch, known, timeoutMs)
+    if (!known.some(isRefused)) return appendAll(batch, known, timeoutMs)
     const ask = (each: Proposal, at: number) =>
-      isRefused(known[at]) ? askEngine(documents, replica, each, limits) : Effect.succeed(known[at])
+      isRefused(known[at])
+        ? reconsider(documents, pacer, replica, each, limits, known[at])
+        : Effect.succeed(known[at])
     return Effect.matchEffect(Effect.forEach(proposals, ask, { concurrency: 4 }), {
       onSuccess: (answers) => appendAll(batch, answers, timeoutMs),
       onFailure: (error) => Effect.succeed(proposals.map(() => Result.fail(error)))
@@ -100,15 +109,10 @@ type Known = Result.Result<Appended, WriteError> | undefined
 
 const isRefused = (known: Known) => known?._tag === "Failure"
 
-const knownResult = (
-  state: State,
-  { command, grows }: Proposal,
-  limits: Limits,
-  addsDocument?: boolean
-): Known => {
+const knownResult = (state: State, { command, grows }: Proposal, limits: Limits): Known => {
   const stored = findStoredResult(state, command.sender)
   if (stored !== undefined) return Result.succeed({ indexOrResult: stored, mayBeDuplicate: false })
-  const error = limitError(state, command, limits, grows, addsDocument)
+  const error = limitError(state, command, limits, grows)
   if (error === undefined) return undefined
   // A mutation that writes only its outcome, to a system collection, still takes a key.
   const isExempt =
@@ -117,21 +121,52 @@ const knownResult = (
 }
 
 /**
- * Before a limit refuses a write, asks an engine what the state does not tell: whether the write is a retry of one that
- * was applied, and whether the documents of its upserts exist (PG73).
+ * Before a limit refuses a write, finds out what the command does not tell: whether an engine has applied it already
+ * (PG73), and its net effect (FL1).
  */
-const askEngine = Effect.fnUntraced(function* (
-  documents: ExternalDocuments,
+const reconsider = Effect.fnUntraced(function* (
+  documents: ExternalDocuments | undefined,
+  pacer: Pacer,
   { current }: Replica,
   proposal: Proposal,
-  limits: Limits
+  limits: Limits,
+  refusal: Known
 ) {
-  const [{ command }, state] = [proposal, current()]
-  if (documents.isRetry && (yield* documents.isRetry(command)))
+  const [{ command }, before] = [proposal, current()]
+  const { operation } = command
+  if (documents?.isRetry && (yield* documents.isRetry(command)))
     return knownResult(current(), { ...proposal, grows: false }, limits)
-  const adds = yield* documents.run(() => mayAddDocument(state, command.operation, Base.get))
-  return knownResult(current(), proposal, limits, adds)
+  if (proposal.grows !== undefined || !needsDryRun(before, operation)) return refusal
+  const grows = yield* (documents?.run ?? pacer.run)(() => {
+    const draft = Draft.dryRun(before)
+    // The log will refuse the write too, and its caller needs that reason: after a conflict, a transaction runs again.
+    return Work.andThen(
+      applyOperation(draft, operation),
+      ({ _tag }) => _tag === "Written" && growthOf([{ before, after: draft.state }])
+    )
+  })
+  return knownResult(current(), { ...proposal, grows }, limits)
 })
+
+/** False for a write that can only add data, and for a new index, which may take long. */
+const needsDryRun = (state: State, operation: Operation): operation is UserOperation => {
+  // A program repeats these two at each start.
+  if (operation._tag === "CreateCollection") return true
+  if (operation._tag === "CreateIndex") {
+    const { indexes = [] } = Tree.get(state.collections, operation.collection) ?? {}
+    return indexes.some(({ name }) => name === operation.index.name)
+  }
+  if (operation._tag === "Batch")
+    return (
+      operation.operations.every(isOfDocuments) &&
+      operation.operations.some((each) => needsDryRun(state, each))
+    )
+  return operation._tag === "AddDocument"
+    ? mayAddTo(operation.collection)
+    : isOfDocuments(operation)
+}
+
+const isOfDocuments = ({ _tag }: Operation) => /^(?:Add|Update|Delete)Documents?$/.test(_tag)
 
 /** Appends the command, retrying as `plan` allows. `firstError`: if set, an attempt has failed with it. */
 const appendWithRetries = (

@@ -15,7 +15,7 @@ import { ReplicatedLog } from "../../../log/ReplicatedLog.ts"
 import { monotonicMs } from "../../../monotonicMs.ts"
 import { emptyListsNeedLanguage4 } from "../../protocol/internal/language.ts"
 import type { FunctionHost } from "../FunctionHost.ts"
-import type { Limits } from "./limits.ts"
+import { footprintOf, type Limits } from "./limits.ts"
 import { proposeAsLeader } from "./proposeAsLeader.ts"
 import type { Reads } from "./reads.ts"
 import type { Replica } from "./replica.ts"
@@ -89,9 +89,11 @@ export const run = Effect.fnUntraced(function* (
 
 const isRunning = (build: State["builds"][number]) => build._tag === "Running"
 
-const hasRoom = (state: State, { heap, maxBytes }: Limits) =>
-  Math.max((Size.of(state) + Size.ofBuilds(state)) / maxBytes, heap.utilization(state)) <
-  utilizationMax
+const hasRoom = (state: State, { capacity, heap }: Limits) =>
+  Math.max(
+    (Size.of(state) + Size.ofBuilds(state)) / capacity().maxBytes,
+    footprintOf(state) / heap.limitBytes()
+  ) < utilizationMax
 
 const stepOf = ({ collection, partial }: RunningBuild): typeof ContinueBuild.Type => ({
   _tag: "ContinueBuild",

@@ -20,7 +20,7 @@ export const make = Effect.fnUntraced(function* (
   maxScanned: number | undefined
 ) {
   const random = yield* SecureRandom.SecureRandom
-  const append = yield* Propose.make(replica, limits)
+  const append = yield* Propose.make(replica, limits, pacer)
   const language = yield* LanguageGate.make(Propose.single(append, replica, pacer), replica)
   const cascadeGate = yield* CascadeGate.makeSlot
 

@@ -1,16 +1,20 @@
-/** Says how full the database is, what takes the room, and what helps. Warns before writes are refused (PG19). */
+/** Says how full the database is, when it will be full, what takes the room, and what helps (PG19, FL6, FL7). */
 import * as Base from "@distri/store/state/Base"
 import * as Footprint from "@distri/store/state/Footprint"
 import * as Size from "@distri/store/state/Size"
 import type { Collection, State } from "@distri/store/state/State"
 import * as Tree from "@distri/store/tree/Tree"
 import * as Effect from "effect/Effect"
+import { monotonicMs } from "../../../monotonicMs.ts"
 import { CurrentStart } from "../../../StartProgress.ts"
-import { type Limits, type Usage, usageOf } from "./limits.ts"
+import { amountsOf, type Capacity, type Limit, limitNames } from "../pure/Capacity.ts"
+import * as Forecast from "../pure/Forecast.ts"
+import { type Limits, measure, type Usage, usageOf } from "./limits.ts"
+import { makeWarn } from "./warnings.ts"
 
 export interface Fullness extends Usage {
   /** The limit that `utilization` refers to. */
-  readonly limit: "maxBytes" | "maxDocuments" | "memory"
+  readonly limit: Limit
   /** The largest first, by what that limit counts. `bytes` includes `indexBytes`. */
   readonly largest: ReadonlyArray<{
     readonly name: string
@@ -21,34 +25,45 @@ export interface Fullness extends Usage {
   /** The memory of the results that are kept for retries. Only the limit `memory` counts it. */
   readonly resultBytes: number
   readonly cure: string
+  /** Absent if the database is full, or does not grow. */
+  readonly forecast?: Forecast.Forecast
 }
 
 const largestMax = 5
 
-export const fullnessOf = (state: State, limits: Limits, isExternal: boolean): Fullness => {
+const fullnessOf = (
+  state: State,
+  limits: Limits,
+  isExternal: boolean,
+  history: Forecast.History
+): Fullness => {
   const usage = usageOf(state, limits)
-  const limit = nearestLimit(usage, limits)
-  const measure = limit === "maxDocuments" ? "documents" : "bytes"
+  const { max, used } = measure(state, limits)
+  const limit = limitNames.findLast((each) => used[each] / max[each] === usage.utilization)!
+  const by = limit === "maxDocuments" ? "documents" : "bytes"
   const largest = Array.from(Tree.entries(state.collections), ([, collection]) =>
     sizeOf(collection)
   )
     .filter(({ documents }) => documents > 0)
-    .toSorted((a, b) => b[measure] - a[measure])
+    .toSorted((a, b) => b[by] - a[by])
     .slice(0, largestMax)
-  const wayOut = isExternal ? "" : ', or move to PostgreSQL: see "distri engine copy --help"'
-  const cure = `${cures[limit]}${wayOut}`
-  return { ...usage, limit, largest, resultBytes: Footprint.ofResults(state), cure }
+  const forecast = usage.isFull ? undefined : Forecast.estimate(history, used, max)
+  const cure = cureOf(forecast?.isSoon ? forecast.limit : limit, limits.capacity(), isExternal)
+  const resultBytes = Footprint.ofResults(state)
+  return { ...usage, limit, largest, resultBytes, cure, ...(forecast && { forecast }) }
 }
 
-const nearestLimit = ({ bytes, documents, utilization }: Usage, limits: Limits) => {
-  if (utilization === bytes / limits.maxBytes) return "maxBytes"
-  return utilization === documents / limits.maxDocuments ? "maxDocuments" : "memory"
-}
-
-const cures = {
-  maxBytes: "Delete documents, drop indexes, raise databaseLimits.maxBytes on each node",
-  maxDocuments: "Delete documents, raise databaseLimits.maxDocuments on each node",
-  memory: "Delete documents, drop indexes, give each node more memory and --max-old-space-size"
+const cureOf = (limit: Limit, { setBy }: Capacity, isExternal: boolean) => {
+  const other = setBy?.[limit]
+  const raise =
+    limit === "memory"
+      ? "give each node more memory and --max-old-space-size"
+      : `raise databaseLimits.${limit} on each node`
+  const more = other?.isOutdated
+    ? `upgrade ${other.node}, whose release has fixed limits`
+    : raise + (other ? ` (${other.node} has the least)` : "")
+  const move = isExternal ? "" : ', or move to PostgreSQL with "distri engine move"'
+  return `Delete documents or bound their collection with the option keep, ${isExternal ? "or " : ""}${more}${move}`
 }
 
 const sizeOf = (collection: Collection) => {
@@ -58,21 +73,62 @@ const sizeOf = (collection: Collection) => {
   return { name, documents: Base.size(collection), bytes: documentBytes + indexBytes, indexBytes }
 }
 
-const warningLevels = [0.7, 0.9, 1]
+const warningLevels = [0.7, 0.9]
 
-/** Makes an effect that warns once at each level of utilization, and again if that has been well below. */
-export const warnBeforeFull = (current: () => State, limits: Limits, isExternal: boolean) => {
-  let warnedLevel = 0
-  return CurrentStart.use(({ stage }) => {
+const hourMs = 3_600_000
+/** A forecast is logged once a day, and again when it falls below one of these. */
+const urgentMs = [hourMs, 24 * hourMs]
+
+/**
+ * `check` must run once a second. It samples the database, and warns of a forecast. It also warns once at each level of
+ * utilization, and again if that has been well below.
+ */
+export const makeMonitor = Effect.fnUntraced(function* (
+  current: () => State,
+  limits: Limits,
+  isExternal: boolean
+) {
+  const warnDaily = makeWarn(yield* Effect.context<never>())
+  let [warnedLevel, history] = [0, Forecast.empty]
+  const fullness = () => fullnessOf(current(), limits, isExternal, history)
+  const sizes = () =>
+    new Map(Array.from(Tree.entries(current().collections), ([name, it]) => [name, amountsOf(it)]))
+
+  const sample = (nowMs: number) => {
+    const before = history
+    history = Forecast.record(history, nowMs, sizes)
+    if (history === before) return
+    const { cure, forecast, utilization } = fullness()
+    if (!forecast?.isSoon) return
+    const { collection, fullInMs } = forecast
+    warnDaily(
+      "forecast",
+      `${urgentMs.find((ms) => fullInMs < ms)}`,
+      () =>
+        `at the current rate, the database will be full in ${roughly(fullInMs)} (${Math.floor(100 * utilization)} % is used), and writes that add data will then fail. The collection ${collection} grows fastest. ${cure}`
+    )
+  }
+  const check = Effect.gen(function* () {
     // A node that starts passes through past states.
-    if (stage !== undefined) return Effect.void
-    const { utilization } = usageOf(current(), limits)
-    const level = warningLevels.findLast((each) => utilization >= each) ?? 0
+    if ((yield* CurrentStart).stage !== undefined) return
+    sample(yield* monotonicMs)
+    const { isFull, utilization } = usageOf(current(), limits)
+    // This renews an old measurement of the memory, which would otherwise fail the health check until the next write.
+    if (isFull) limits.heap.isFull(current())
+    const level = isFull ? 1 : (warningLevels.findLast((each) => utilization >= each) ?? 0)
     if (utilization < warnedLevel - 0.1) warnedLevel = level
-    if (level <= warnedLevel) return Effect.void
+    if (level <= warnedLevel) return
     warnedLevel = level
-    return Effect.logWarning(describe(fullnessOf(current(), limits, isExternal)))
+    yield* Effect.logWarning(describe(fullness()))
   })
+  return { check, fullness }
+})
+
+const roughly = (ms: number) => {
+  if (ms < 2 * hourMs) return `${Math.max(2, Math.round(ms / 60_000))} minutes`
+  return ms < 48 * hourMs
+    ? `${Math.round(ms / hourMs)} hours`
+    : `${Math.round(ms / hourMs / 24)} days`
 }
 
 const megabytes = (bytes: number) => `${(bytes / 1e6).toFixed(1)} MB`
@@ -81,6 +137,7 @@ const describe = ({
   bytes,
   cure,
   documents,
+  isFull,
   largest,
   limit,
   resultBytes,
@@ -92,9 +149,8 @@ const describe = ({
   if (limit === "memory" && resultBytes > bytes / 4)
     parts.push(`results that are kept for retries (${megabytes(resultBytes)})`)
   const size = `by its limit ${limit} (${documents} documents, ${megabytes(bytes)})`
-  const state =
-    utilization >= 1
-      ? `full ${size}, so writes that add data fail with DatabaseFull`
-      : `${Math.floor(100 * utilization)} % full ${size}; at 100 %, writes that add data fail with DatabaseFull`
+  const state = isFull
+    ? `full ${size}, so writes that add data fail with DatabaseFull`
+    : `${Math.floor(100 * utilization)} % full ${size}; at 100 %, writes that add data fail with DatabaseFull`
   return `the database is ${state}. The most room goes to ${parts.join(", ") || "the program itself"}. ${cure}`
 }

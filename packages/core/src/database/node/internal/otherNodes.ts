@@ -2,6 +2,7 @@
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import type { Reservation } from "../../protocol/internal/transaction/protocol.ts"
+import type { Amounts, Capacity } from "../pure/Capacity.ts"
 
 /** A node that is not known to support some language. */
 export interface OutdatedNode {
@@ -31,3 +32,16 @@ export const OtherNodes = Context.Reference<OtherNodes>("@distri/core/database/O
     showToOthers: () => {}
   })
 })
+
+export interface CloudCapacity {
+  /** The lowest limits among the nodes. */
+  readonly current: () => Capacity
+  /** The limits of each node, as far as this one has learned them. */
+  readonly known: () => ReadonlyArray<{ node: string; incarnation: number; limits: Amounts }>
+}
+
+/** `CloudNode` provides this. A database outside a cloud has only its own limits. */
+export const CloudCapacity = Context.Reference<CloudCapacity | undefined>(
+  "@distri/core/database/CloudCapacity",
+  { defaultValue: () => undefined }
+)

@@ -29,7 +29,7 @@ import { Ambiguous, TooLarge, type Unavailable, ReplicatedLog } from "../../../l
 import { monotonicMsOf } from "../../../monotonicMs.ts"
 import type { WriteError } from "../../protocol/DatabaseError.ts"
 import { type Appended, isSettled, makeAppender } from "./appender.ts"
-import { heldError, type Limits } from "./limits.ts"
+import { type Growth, heldError, type Limits } from "./limits.ts"
 import type { Pacer } from "../../caller/internal/pacer.ts"
 import { reject } from "../../protocol/internal/refusals.ts"
 import type { Replica } from "./replica.ts"
@@ -45,8 +45,8 @@ export interface Proposal {
   readonly id: string
   readonly command: Command
   readonly data: Uint8Array
-  /** Whether a dry run made the database larger. Only the commit of a mutation knows. */
-  readonly grows?: boolean
+  /** See `Commit.grows`. Absent if the write has had no dry run. */
+  readonly grows?: Growth
   /** The remote caller that must own the command's session, which an engine with `documents` checks. */
   readonly owner?: string | undefined
 }
@@ -75,10 +75,11 @@ export interface Check {
 
 export const make = Effect.fnUntraced(function* (
   replica: Replica,
-  limits: Limits
+  limits: Limits,
+  pacer: Pacer
 ): Effect.fn.Return<Propose, never, ReplicatedLog | Scope.Scope> {
   const within = yield* makeWithin
-  const appender = makeAppender(yield* ReplicatedLog, replica, limits)
+  const appender = makeAppender(yield* ReplicatedLog, replica, limits, pacer)
   const clock = yield* Clock.Clock
   const nowMs = () => monotonicMsOf(clock)
 

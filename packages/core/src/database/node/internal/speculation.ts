@@ -28,7 +28,7 @@ import * as Work from "@distri/store/Work"
 import type { ExternalSlot } from "../../../log/ExternalDocuments.ts"
 import type { LogEntry, Tail, TailPosition } from "../../../log/ReplicatedLog.ts"
 import type { AppliedState } from "./appliedState.ts"
-import { limitError, type Limits } from "./limits.ts"
+import { type Growth, limitError, type Limits } from "./limits.ts"
 
 /** A transaction's place in the serial order. It is lost when the transaction pauses. */
 export interface Slot {
@@ -52,7 +52,7 @@ export interface SerialCommit {
   readonly mutations: ReadonlyArray<Mutation>
   readonly writes: Writes | undefined
   /** See `Commit.grows`. */
-  readonly grows: boolean
+  readonly grows: Growth
   /** A lower bound of the encoded size. */
   readonly bytes: number
 }

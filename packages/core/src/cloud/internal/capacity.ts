@@ -1,0 +1,104 @@
+/**
+ * Learns the database limits of the other nodes, so that all enforce the lowest (FL9). A report cannot carry them.
+ *
+ * The leader asks each node once per start of that node, and the other nodes ask the leader, so a large cloud needs no
+ * further connections (LI21). A node counts if it is ready or a voter. So one that is too small to load the database
+ * does not stop the writes of the others.
+ */
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import * as Schema from "effect/Schema"
+import * as SubscriptionRef from "effect/SubscriptionRef"
+import { CloudCapacity } from "../../database/node/internal/otherNodes.ts"
+import * as Capacity from "../../database/node/pure/Capacity.ts"
+import { LogMember } from "../../log/LogMember.ts"
+import { ReplicatedLog } from "../../log/ReplicatedLog.ts"
+import { ConnectionPool } from "../../nodes/ConnectionPool.ts"
+import { NodeTable, type NodeView } from "../../nodes/NodeTable.ts"
+import { Load } from "../../rpc/Load.ts"
+import * as Service from "../../rpc/Service.ts"
+import type { NodeId, UpdateInfo } from "../../rpc/UpdateInfo.ts"
+import { coarseSleep } from "../../sharedTimer.ts"
+import { GetMove } from "../MoveServices.ts"
+import { callNode } from "../NodeCall.ts"
+
+const NodeLimits = Schema.Struct({
+  node: Schema.String,
+  incarnation: Schema.Number,
+  limits: Schema.Struct({
+    maxBytes: Schema.Number,
+    maxDocuments: Schema.Number,
+    memory: Schema.Number
+  })
+})
+
+/** Returns the limits of the answering node, and of the nodes that it has learned of. A wire format. */
+export class ListLimits extends Service.make("distri/ListLimits", {
+  success: Schema.Array(NodeLimits),
+  access: "internal",
+  repeat: "read"
+}) {}
+
+export const handler = ListLimits.toLayer(() => CloudCapacity.useSync((it) => it?.known() ?? []))
+
+/** Reports omit internal services, so this checks for `GetMove`, which came in the same release. */
+const offersLimits = ({ services }: UpdateInfo) =>
+  services.some(({ name }) => name === GetMove._tag)
+
+export const layer = (self: UpdateInfo, given: Capacity.Configured = {}) =>
+  Layer.effect(CloudCapacity, make(self, given))
+
+const make = Effect.fnUntraced(function* (self: UpdateInfo, given: Capacity.Configured) {
+  const [{ status }, { nodes }] = [yield* LogMember, yield* NodeTable]
+  const [pool, { memory }] = [yield* ConnectionPool, yield* Load]
+  const isExternal = (yield* ReplicatedLog).documents !== undefined
+  const own = Capacity.ofNode(given, isExternal, memory?.heapBytes)
+  const known = new Map<string, typeof NodeLimits.Type>()
+  let current: Capacity.Capacity = own
+
+  const ask = (node: string) =>
+    callNode(pool.connectToNode(node))(ListLimits, undefined).pipe(
+      Effect.timeout("2 seconds"),
+      Effect.map((reply) => {
+        for (const each of reply)
+          if (each.node === node || !isKnown(each)) known.set(each.node, each)
+      }),
+      // A connection that closes can also interrupt the call.
+      Effect.exit
+    )
+  const isKnown = ({ incarnation, node }: { node: string; incarnation: number }) =>
+    known.get(node)?.incarnation === incarnation
+
+  const limitsOf = ({ info }: NodeView): ReadonlyArray<Capacity.OtherNode> => {
+    const { node, services } = info
+    if (services.length > 0 && !offersLimits(info))
+      return [{ node, limits: Capacity.ofNode(given, isExternal), isOutdated: true }]
+    return known.has(node) ? [known.get(node)!] : []
+  }
+
+  const refresh = Effect.gen(function* () {
+    const { leader, voters } = yield* status
+    const views = SubscriptionRef.getUnsafe(nodes)
+    const others = Array.from(views.values()).filter(
+      ({ info: { node, state }, status: liveness }) =>
+        node !== self.node && (voters.includes(node) || (liveness !== "down" && state === "ready"))
+    )
+    const missing = others.flatMap(({ info, status: liveness }) =>
+      liveness !== "down" && offersLimits(info) && !isKnown(info) ? [info.node] : []
+    )
+    const leaderInfo = views.get(leader as NodeId)?.info
+    if (leader === self.node) yield* Effect.forEach(missing, ask, { concurrency: 8 })
+    else if (missing.length > 0 && leaderInfo && offersLimits(leaderInfo)) yield* ask(leader!)
+    for (const node of known.keys()) if (!views.has(node as NodeId)) known.delete(node)
+    current = Capacity.ofCloud(own, others.flatMap(limitsOf))
+  })
+  // A node that does not know its memory, as in the simulator, has the fixed limits.
+  if (memory !== undefined)
+    yield* Effect.forkScoped(Effect.forever(Effect.andThen(refresh, coarseSleep(500))))
+
+  const { incarnation, node } = self
+  return {
+    current: () => current,
+    known: () => [...known.values(), { node, incarnation, limits: own }]
+  }
+})

@@ -1,0 +1,92 @@
+/**
+ * Estimates when the database will be full, from samples of the sizes of its collections (FL6).
+ *
+ * It keeps a few samples at each of several intervals. Minutes reveal a fast writer early, and days reveal a nightly
+ * job. A series yields the median of its rates, so one import or a burst is no trend. The rate is also at most the
+ * average over the series, so data that is regularly deleted is no trend either.
+ */
+import { type Amounts, type Limit, limitNames } from "./Capacity.ts"
+
+export interface Sample {
+  readonly atMs: number
+  readonly collections: ReadonlyMap<string, Amounts>
+}
+
+/** One series of samples for each of `intervalsMs`, oldest first. */
+export type History = ReadonlyArray<ReadonlyArray<Sample>>
+
+export interface Forecast {
+  readonly fullInMs: number
+  /** The limit that will be reached first. */
+  readonly limit: Limit
+  /** The collection that grows fastest, by what that limit counts. */
+  readonly collection: string
+  /** Whether it is within a week, and the growth has lasted long enough to warn of it. */
+  readonly isSoon: boolean
+}
+
+const minuteMs = 60_000
+const dayMs = 1440 * minuteMs
+const intervalsMs = [minuteMs, 10 * minuteMs, 240 * minuteMs, dayMs]
+const [samplesMin, samplesMax] = [4, 7]
+const soonMs = 7 * dayMs
+/** A series predicts reliably up to this multiple of its own duration: 10 hours after 3 minutes, a week after an hour. */
+const horizonRatio = 200
+export const fullInMaxMs = 365 * dayMs
+
+export const empty: History = intervalsMs.map(() => [])
+
+/** Calls `measure` only if a sample is due, which is once a minute. */
+export const record = (
+  history: History,
+  atMs: number,
+  measure: () => Sample["collections"]
+): History => {
+  const isDue = (at: number) => atMs - (history[at]!.at(-1)?.atMs ?? -Infinity) >= intervalsMs[at]!
+  if (!isDue(0)) return history
+  const sample = { atMs, collections: measure() }
+  return history.map((series, at) => (isDue(at) ? [...series, sample].slice(-samplesMax) : series))
+}
+
+/** Undefined if the database does not grow, or has room for over a year. */
+export const estimate = (history: History, used: Amounts, max: Amounts): Forecast | undefined => {
+  const all = history
+    .filter(({ length }) => length >= samplesMin)
+    .flatMap((series) =>
+      limitNames.flatMap((limit) => extrapolate(series, limit, max[limit] - used[limit]))
+    )
+  // Without a warning to give, the longest series is the best evidence.
+  const soon = all.filter(({ isSoon }) => isSoon)
+  const longestMs = all.at(-1)?.observedMs
+  const candidates = soon.length > 0 ? soon : all.filter((each) => each.observedMs === longestMs)
+  const [first] = candidates.toSorted((one, other) => one.fullInMs - other.fullInMs)
+  if (first === undefined) return undefined
+  const { observedMs: _, ...forecast } = first
+  return forecast
+}
+
+const extrapolate = (series: ReadonlyArray<Sample>, limit: Limit, room: number) => {
+  const totalOf = ({ collections }: Sample) =>
+    Array.from(collections.values()).reduce((sum, each) => sum + each[limit], 0)
+  const rateOf = (from: Sample, to: Sample) => (totalOf(to) - totalOf(from)) / (to.atMs - from.atMs)
+  const [first, last] = [series[0]!, series.at(-1)!]
+  const rates = series.slice(1).map((sample, at) => rateOf(series[at]!, sample))
+  const rate = Math.min(median(rates), rateOf(first, last))
+  const fullInMs = Math.max(0, room) / rate
+  if (rate <= 0 || fullInMs > fullInMaxMs) return []
+
+  const trendOf = (name: string) => {
+    const sizes = series.map(({ collections }) => collections.get(name)?.[limit] ?? 0)
+    return median(sizes.slice(1).map((size, at) => size - sizes[at]!))
+  }
+  const [collection] = Array.from(last.collections.keys(), (name) => [name, trendOf(name)] as const)
+    .toSorted(([, one], [, other]) => other - one)
+    .at(0)!
+  const observedMs = last.atMs - first.atMs
+  const isSoon = fullInMs <= Math.min(soonMs, horizonRatio * observedMs)
+  return [{ fullInMs, limit, collection, isSoon, observedMs }]
+}
+
+/** Of two middle values, the lower one. */
+const median = (values: ReadonlyArray<number>) =>
+  values.toSorted((one, other) => one - other)[(values.length - 1) >> 1]!

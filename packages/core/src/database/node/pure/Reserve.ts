@@ -1,0 +1,69 @@
+/**
+ * Decides whether a database that has reached a limit accepts a write, from the write's net effect (FL1, FL2).
+ *
+ * A write that adds nothing of what the limit counts is always accepted. Sign-in, the progress of accepted work and
+ * deletes that cascade in the background may exceed the limit by a reserve. New work may not, because one busy queue
+ * would then use up the reserve.
+ */
+import type { Collection, State } from "@distri/store/state/State"
+import * as Tree from "@distri/store/tree/Tree"
+import { amountsOf, type Limit } from "./Capacity.ts"
+
+/** The size of the reserve, as a fraction of each limit. */
+const reserveRatio = 0.1
+
+/** The states before and after the writes of one transaction. */
+export interface DryRun {
+  readonly before: State
+  readonly after: State
+}
+
+const cascades = "distri--cascades-v1"
+
+/** The collections to which a sign-in or a running workflow adds documents. The names are stored formats. */
+const appendable = new Set([
+  ...["session", "verification", "jwks", "deviceCode"].map((name) => `auth-${name}`),
+  "distri-auth-mails",
+  "distri-auth-dev-mails",
+  "distri-rate-limiter",
+  "distri--cluster-steps",
+  "distri--cluster-replies"
+])
+
+export const mayAddTo = (collection: string): boolean => appendable.has(collection)
+
+/** The reserve also covers updates of these, such as of a job or of an account's tokens. */
+const isBookkeeping = (name: string) =>
+  mayAddTo(name) || name.startsWith("distri--") || name.startsWith("auth-")
+
+const amount = (collection: Collection | undefined, limit: Limit) =>
+  collection === undefined ? 0 : amountsOf(collection)[limit]
+
+const namesIn = ({ collections }: State) => Array.from(Tree.entries(collections), ([name]) => name)
+
+export const needOf = ({ after, before }: DryRun, limit: Limit): "nothing" | "reserve" | "room" => {
+  const growthOf = (name: string, of = limit) =>
+    amount(Tree.get(after.collections, name), of) - amount(Tree.get(before.collections, name), of)
+  let [total, outsideReserve] = [0, 0]
+  for (const name of new Set([...namesIn(before), ...namesIn(after)])) {
+    // The record of a cascade does not count, so that a tenant can be deleted even without a reserve (RF6).
+    if (name === cascades) continue
+    const growth = growthOf(name)
+    const isCovered = mayAddTo(name) || (isBookkeeping(name) && growthOf(name, "maxDocuments") <= 0)
+    total += growth
+    outsideReserve += isCovered ? Math.min(0, growth) : growth
+  }
+  if (total <= 0) return "nothing"
+  return outsideReserve <= 0 || growthOf(cascades, "maxDocuments") > 0 ? "reserve" : "room"
+}
+
+/**
+ * Whether some of the reserve is left, if `used` of `max` is taken. One large write or a lowered limit can leave the
+ * database far above the limit. The reserve then lasts until the collections that use it are as large as the reserve.
+ */
+export const isLeft = (state: State, limit: Limit, used: number, max: number): boolean => {
+  const bookkeeping = namesIn(state)
+    .filter(isBookkeeping)
+    .reduce((sum, name) => sum + amount(Tree.get(state.collections, name), limit), 0)
+  return Math.min(used - max, bookkeeping) < reserveRatio * max
+}

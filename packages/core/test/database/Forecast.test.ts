@@ -1,0 +1,68 @@
+import { assert, it } from "@effect/vitest"
+import * as Forecast from "../../src/database/node/pure/Forecast.ts"
+
+const [hour, day] = [60, 1440]
+
+/** The documents of each collection at a minute. */
+type Sizes = (minute: number) => Record<string, number>
+
+const amountsOf = (count: number) => ({ maxDocuments: count, maxBytes: 100 * count, memory: 0 })
+
+/** With a limit of a million documents. */
+const forecastAfter = (minutes: number, sizesAt: Sizes, maxBytes = Infinity) => {
+  let history = Forecast.empty
+  for (let minute = 0; minute <= minutes; minute++) {
+    const sizes = Object.entries(sizesAt(minute))
+    const collections = new Map(sizes.map(([name, count]) => [name, amountsOf(count)]))
+    history = Forecast.record(history, minute * 60_000, () => collections)
+  }
+  assert.isAtMost(history.flat().length, 28)
+  const used = amountsOf(Object.values(sizesAt(minutes)).reduce((sum, count) => sum + count, 0))
+  const forecast = Forecast.estimate(history, used, { maxDocuments: 1e6, maxBytes, memory: 1 })
+  if (forecast === undefined) return "none"
+  const { collection, fullInMs, isSoon, limit } = forecast
+  return `${isSoon ? "soon" : "later"}: ${collection}, ${limit} in ${(fullInMs / 3_600_000).toFixed(1)} h`
+}
+
+const fast: Sizes = (minute) => ({ users: 10_000, results: 6000 * minute })
+const slow: Sizes = (minute) => ({ logs: 100 * minute })
+
+it.each<[string, number, Sizes, string]>([
+  ["too few samples", 2, fast, "none"],
+  ["100 documents a second", 3, fast, "soon: results, maxDocuments in 2.7 h"],
+  ["slow growth, at first", 6, slow, "later: logs, maxDocuments in 166.6 h"],
+  ["slow growth, after an hour", hour, slow, "soon: logs, maxDocuments in 165.7 h"],
+  ["room for weeks", 2 * day, (at) => ({ logs: 20 * at }), "later: logs, maxDocuments in 785.3 h"],
+  ["room for years", day, (at) => ({ logs: at }), "none"],
+  ["no growth", day, () => ({ logs: 900_000 }), "none"],
+  ["no collection", hour, () => ({}), "none"],
+  ["shrinking", hour, (at) => ({ logs: 900_000 - at }), "none"],
+  ["one import", 6, (at) => ({ items: at < 5 ? 0 : 600_000 }), "none"],
+  [
+    "growth beside an import",
+    6,
+    (at) => ({ items: at < 5 ? 0 : 364_000, results: 6000 * at }),
+    "soon: results, maxDocuments in 1.7 h"
+  ],
+  ["data that is deleted every 3 minutes", hour, (at) => ({ logs: 6000 * (at % 3) }), "none"],
+  ["data that moves", hour, (at) => ({ open: 500_000 - 99 * at, closed: 99 * at }), "none"],
+  ["a bound that is reached", hour, (at) => ({ results: Math.min(6000 * at, 60_000) }), "none"],
+  [
+    "a sudden writer after a calm day",
+    day + 6,
+    (at) => ({ logs: 10 * at, results: 6000 * Math.max(0, at - day) }),
+    "soon: results, maxDocuments in 2.6 h"
+  ],
+  [
+    "a nightly job",
+    4 * day + 12 * hour,
+    (at) => ({ reports: 100_000 * Math.floor(at / day) }),
+    "soon: reports, maxDocuments in 144.0 h"
+  ]
+])("[FL6] the forecast for %s", (_, minutes, sizesAt, expected) => {
+  assert.equal(forecastAfter(minutes, sizesAt), expected)
+})
+
+it("[FL6] the limit that is reached first decides", () => {
+  assert.equal(forecastAfter(3, fast, 38_800_000), "soon: results, maxBytes in 1.0 h")
+})

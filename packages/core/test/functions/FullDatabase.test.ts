@@ -1,0 +1,106 @@
+/** What a database at its limit accepts, and what it tells of the rest. */
+import { assert } from "@effect/vitest"
+import { Effect, Schema } from "effect"
+import { onPostgres } from "../../../harness/tags.ts"
+import { Collection, db } from "../../src/index.ts"
+import { bodyOf, type Cloud, Items, items, Run, tagOf, test } from "./mutations.ts"
+
+const text = "x".repeat(1000)
+const item = (id: number | string) => ({ _id: `${id}`, count: 0, text })
+const fill = ({ stored }: Cloud, count = 20) =>
+  stored.addAll(Array.from({ length: count }, (_, id) => item(id)))
+
+const document = Schema.Struct({ _id: Schema.String, text: Schema.String })
+const Sessions = Collection.make("auth-session", { document })
+const Users = Collection.make("auth-user", { document })
+
+onPostgres(test)(
+  "[FL1] at maxDocuments, a mutation may add bytes, but no documents in total",
+  function* (cloud) {
+    yield* fill(cloud)
+    const merge = (...ids: Array<string>) =>
+      cloud.run(function* () {
+        yield* items.delete(ids[0]!)
+        for (const id of ids.slice(1)) yield* items.add({ ...item(id), text: text.repeat(3) })
+      })
+    assert.deepEqual([yield* merge("0", "a"), yield* merge("1", "b", "c")], [null, "ServiceFailed"])
+  },
+  { databaseLimits: { maxDocuments: 20 } }
+)
+
+onPostgres(test)(
+  "[FL1] at maxBytes, a mutation may add documents, but no bytes in total",
+  function* (cloud) {
+    yield* fill(cloud)
+    const split = (id: string, size: number) =>
+      cloud.run(function* () {
+        yield* items.delete(id)
+        for (const part of "ab") yield* items.add({ ...item(id + part), text: "x".repeat(size) })
+      })
+    assert.deepEqual([yield* split("0", 400), yield* split("1", 600)], [null, "ServiceFailed"])
+  },
+  { databaseLimits: { maxBytes: 10_000 } }
+)
+
+for (const databaseLimits of [{ maxDocuments: 10 }, { maxBytes: 10_000 }])
+  onPostgres(test)(
+    `[FL1] with ${JSON.stringify(databaseLimits)}, a direct write counts by its net effect`,
+    function* (cloud) {
+      yield* fill(cloud)
+      const { client, stored } = cloud
+      const swap = (id: string, ...added: Array<string>) =>
+        client.transaction(function* (tx) {
+          yield* tx.collection(Items).delete(id)
+          for (const each of added) yield* tx.collection(Items).add(item(each))
+        })
+      // As a program does at its start.
+      yield* stored.create
+      yield* stored.update("0", { unset: ["text"] })
+      yield* stored.update("1", { inc: { count: 1 } })
+      yield* stored.updateAll({ count: 1 }, { set: { text: "short" } })
+      yield* swap("2", "a")
+      assert.equal(yield* tagOf(swap("3", "b", "c")), "DatabaseFull")
+      assert.equal(yield* tagOf(stored.update("none", { inc: { count: 1 } })), "DocumentNotFound")
+      assert.equal(yield* stored.count(), 20)
+    },
+    { databaseLimits }
+  )
+
+// With 40, one large write has left the database far above its limit.
+for (const filled of [20, 40])
+  test(
+    `[FL2] with ${filled} of 20 documents, sessions may take a tenth more, and users nothing`,
+    function* (cloud) {
+      yield* Effect.forEach([Sessions, Users], (each) => cloud.client.collection(each).create)
+      yield* fill(cloud, filled)
+      const add = (to: typeof Sessions | typeof Users) =>
+        cloud.run(bodyOf(Effect.asVoid(db(to as typeof Users).add({ text }))))
+      assert.equal(yield* add(Users), "ServiceFailed")
+      const both = Effect.andThen(db(Sessions).add({ text }), items.add(item("a")))
+      assert.equal(yield* cloud.run(bodyOf(both)), "ServiceFailed")
+      yield* Effect.replicateEffect(add(Sessions), 5)
+      assert.equal(yield* cloud.client.collection(Sessions).count(), 2)
+    },
+    { databaseLimits: { maxDocuments: 20 } }
+  )
+
+test(
+  "[FL4] a refused call has the code DatabaseFull, and logs one line a minute without a stack",
+  function* (cloud) {
+    yield* fill(cloud)
+    const payload = cloud.payloadOf(bodyOf(items.add(item("a"))))
+    const refuseMany = Effect.gen(function* () {
+      for (const idempotencyKey of ["a", "a", "b"]) {
+        const error = yield* Effect.flip(cloud.client.call(Run, payload, { idempotencyKey }))
+        assert.equal(error._tag === "ServiceFailed" && error.code, "DatabaseFull")
+      }
+      const lines = cloud.takeLog().split("\n")
+      assert.isEmpty(lines.filter((line) => /^\s+at /.test(line)))
+      return lines.filter((line) => /^Run failed .*: the database is full/.test(line)).length
+    })
+    assert.deepEqual([yield* refuseMany, yield* refuseMany], [1, 0])
+    yield* Effect.sleep("1 minute")
+    assert.equal(yield* refuseMany, 1)
+  },
+  { databaseLimits: { maxDocuments: 20 } }
+)
