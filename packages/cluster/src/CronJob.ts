@@ -11,6 +11,7 @@
  * It stores what Effect's `ClusterCron` of the same name stores.
  */
 import * as Options from "@distri/core/Options"
+import { logFailure } from "@distri/core/unstable/rpc/databaseFull"
 import * as Cause from "effect/Cause"
 import * as ClusterCron from "effect/cluster/ClusterCron"
 import type { Sharding } from "effect/cluster/Sharding"
@@ -156,11 +157,17 @@ const withRetries = Effect.fnUntraced(function* <R>(
       attempts >= maxAttempts ||
       (yield* DateTime.now).epochMilliseconds + waitMs >= next
     )
-      return yield* Effect.logError(
+      return yield* logFailure(
+        `${who} failed`,
         `a run of ${who} failed permanently after attempt ${attempts}`,
         exit.cause
       )
-    yield* Effect.logWarning(`attempt ${attempts} of ${who} has failed`, exit.cause)
+    yield* logFailure(
+      who,
+      `attempt ${attempts} of ${who} has failed`,
+      exit.cause,
+      Effect.logWarning
+    )
     yield* Effect.sleep(waitMs)
     const message = yield* CurrentMessage
     if (message === undefined) continue

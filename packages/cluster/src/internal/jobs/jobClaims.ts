@@ -9,6 +9,7 @@ import * as JsonMarks from "@distri/core/rpc/codec/jsonMarks"
 import { keepDefect } from "@distri/core/rpc/FailureSink"
 import { maskFor } from "@distri/core/unstable/cloud/internal/failures/output"
 import * as WriteHold from "@distri/core/unstable/database/node/writeHold"
+import { isDatabaseFull } from "@distri/core/unstable/rpc/databaseFull"
 import type { Operators, SingleOperation } from "@distri/store/command/Command"
 import * as Arr from "effect/Array"
 import * as Cause from "effect/Cause"
@@ -33,7 +34,7 @@ import type { Commit } from "../groupCommit.ts"
 import * as Poison from "../pure/Poison.ts"
 import { isDeliberate, retryOf, unwrapped } from "../retries.ts"
 import { monotonicMs } from "../runnerStorage.ts"
-import type { ClaimedJob, Consumer } from "./currentJob.ts"
+import { type ClaimedJob, type Consumer, noRoom } from "./currentJob.ts"
 import { advance } from "./jobKeys.ts"
 import { type Held, makeLeases } from "./jobLeases.ts"
 
@@ -45,7 +46,7 @@ export const earliestFirst = [
   ["at", 1],
   ["position", 1]
 ] as const
-/** A job that workers cannot decode is offered again after a second, then ever later, up to this time. */
+/** A job that workers cannot decode, or that needs room, is offered again after a second, then ever later, up to this time. */
 const waitMaxMs = 5 * 60_000
 
 /** The update that sets `at` to the log entry's timestamp plus `delay`. */
@@ -93,6 +94,12 @@ const outcomeUpdate = Effect.fnUntraced(function* (
       ...dueIn(0)
     }
   if (Cause.hasInterruptsOnly(exit.cause)) return notAttempted
+  const waiting = (cause: string) => ({
+    set: { cause },
+    inc: { attempts: -1, waits: 1 },
+    ...dueIn(Math.min(1000 * 2 ** waits, waitMaxMs))
+  })
+  if (isDatabaseFull(exit.cause)) return waiting(noRoom)
   const unreadable = whyUnreadable(exit.cause)
   if (unreadable !== undefined) {
     const cause = shorten(maskFor(decoded.value)(unreadable))
@@ -100,8 +107,7 @@ const outcomeUpdate = Effect.fnUntraced(function* (
       yield* Effect.logWarning(
         `the job ${JSON.stringify(id)} of the queue ${options.name} waits for a worker that can read it: ${cause}`
       )
-    const delay = dueIn(Math.min(1000 * 2 ** waits, waitMaxMs))
-    return { set: { cause }, inc: { attempts: -1, waits: 1 }, ...delay }
+    return waiting(cause)
   }
   const retry = retryOf(exit.cause)
   if (attempts >= options.maxAttempts || retry === "never") return undefined

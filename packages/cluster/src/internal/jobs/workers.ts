@@ -6,6 +6,7 @@ import { exactJson } from "@distri/core/rpc/codec/exactJson"
 import { keepDefect } from "@distri/core/rpc/FailureSink"
 import { Witness } from "@distri/core/unstable/functions/node/Inspection"
 import * as WriteHold from "@distri/core/unstable/database/node/writeHold"
+import { isDatabaseFull, logFull } from "@distri/core/unstable/rpc/databaseFull"
 import * as Cause from "effect/Cause"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
@@ -110,6 +111,7 @@ const makeReport = (definition: Definition, node: Blocks["Service"] | undefined)
     if (job) job.decoded.value = value
     if (error instanceof ResultUnreadable || (job && node && (yield* wasStopped(node, job, error))))
       return yield* Effect.failCause(given)
+    if (job && isDatabaseFull(given)) return yield* waitForRoom(definition, given)
     // A worker that is stopped does not get here. An interrupted attempt would be repeated at once, without end.
     const cause = Cause.hasInterruptsOnly(given)
       ? Cause.die(new Error(`${whoOf(definition)} has interrupted itself`))
@@ -147,6 +149,13 @@ const watched = <A, E>(
     const onEnd = fiber.getRef(Witness)?.attempt?.(started)
     return onEnd === undefined ? attempt : Effect.ensuring(attempt, Effect.sync(onEnd))
   })
+
+/** `jobClaims.ts` offers the job again, and does not count this attempt (FL5). */
+const waitForRoom = ({ name }: Definition, cause: Cause.Cause<unknown>) =>
+  Effect.andThen(
+    logFull(`queue ${name}`, `jobs of the queue ${name} wait`),
+    Effect.failCause(cause)
+  )
 
 const whoOf = ({ name }: Definition) => `the handler of the queue ${name}`
 

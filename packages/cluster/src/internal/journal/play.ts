@@ -1,6 +1,7 @@
 /** Takes a replay from its claim to its last write: loads the journal, runs the body, and stores the outcome. */
 import { keepDefect } from "@distri/core/rpc/FailureSink"
 import { Masker, secretsIn } from "@distri/core/unstable/cloud/internal/failures/Masker"
+import { logFailure } from "@distri/core/unstable/rpc/databaseFull"
 import * as Cause from "effect/Cause"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
@@ -63,7 +64,8 @@ const resultOf = Effect.fnUntraced(function* (replay: Replay, exit: Exit.Exit<Re
   if (Exit.isSuccess(exit)) return exit.value
   if (!Cause.hasDies(exit.cause)) return new Workflow.Complete({ exit })
   // With `CaptureDefects` off, a defect is no result.
-  yield* Effect.logError(kept(replay, "has died, and is replayed", exit.cause), exit.cause)
+  const line = kept(replay, "has died, and is replayed", exit.cause)
+  yield* logFailure(replay.run.workflow, line, exit.cause)
   replay.wakeAt = (yield* Clock.currentTimeMillis) + 1000
   return new Workflow.Suspended({})
 })

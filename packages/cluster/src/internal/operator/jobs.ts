@@ -28,6 +28,7 @@ import {
 import { asText, hashOf } from "../envelopes.ts"
 import type { Controller } from "../flow/controlsView.ts"
 import { dueIn, earliestFirst, itemOf } from "../jobs/jobClaims.ts"
+import { noRoom } from "../jobs/currentJob.ts"
 import { cancellationOf } from "../jobs/queueStore.ts"
 import * as Tally from "../tally.ts"
 import * as Flow from "./flow.ts"
@@ -101,6 +102,10 @@ export const make = Effect.fnUntraced(function* (parts: Parts) {
 
   const countsOf = yield* makeCounts()
   const countsWithCauseOf = yield* makeCounts("cause")
+  const lacksRoom = Effect.fnUntraced(function* (queue: string) {
+    if ((yield* countsOf(queue)).waiting === 0) return false
+    return (yield* firstOf(controller, { ...filters.waiting, queue, cause: noRoom })) !== undefined
+  })
   const summarize = Effect.fnUntraced(function* ([queue, name]: readonly [string, string]) {
     const counts = yield* countsOf(queue)
     const retrying = counts.pending === 0 ? 0 : (yield* countsWithCauseOf(queue)).pending
@@ -113,6 +118,7 @@ export const make = Effect.fnUntraced(function* (parts: Parts) {
       ...(retrying > 0 && { retrying }),
       ...(isDue && { oldestAt: next.at }),
       ...(waitsFor !== undefined && { waitsFor }),
+      ...((yield* lacksRoom(queue)) && { waitsForRoom: true }),
       ...Flow.summarize(controller, queue, name)
     }
   })
@@ -128,11 +134,13 @@ export const make = Effect.fnUntraced(function* (parts: Parts) {
         : readPage({ ...filters[state], queue }, limit, cursor)
       const describe = yield* Flow.makeDescribe(controller, queue)
       const schema = queueSchemas.get(queueNames.get(queue) ?? name)
+      const isBlocked = yield* lacksRoom(queue)
       return {
-        jobs: found.map(({ document }) => ({
-          ...jobOf(name, document, schema),
-          ...describe(document)
-        })),
+        jobs: found.map(({ document }) => {
+          const job = { ...jobOf(name, document, schema), ...describe(document) }
+          const waits = job.state === "waiting" ? job.cause === noRoom : job.waitsFor === "worker"
+          return isBlocked && waits ? { ...job, waitsForRoom: true } : job
+        }),
         ...(next !== undefined && { next })
       }
     }),

@@ -8,6 +8,7 @@ import { DbWrite } from "@distri/core/functions/DbWrite"
 import { NotCommitted, type Run } from "@distri/core/unstable/functions/node/LocalMutations"
 import { Database } from "@distri/core/database/node/Database"
 import * as WriteHold from "@distri/core/unstable/database/node/writeHold"
+import { logFull } from "@distri/core/unstable/rpc/databaseFull"
 import type { SingleOperation } from "@distri/store/command/Command"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
@@ -28,6 +29,8 @@ export interface Receipt {
   readonly isLeased: Effect.Effect<boolean>
   /** Makes the writes that store a result. They are refused unless they are the first, and the work is this node's. */
   readonly writesOf: (text: string) => Effect.Effect<ReadonlyArray<SingleOperation>, never, DbWrite>
+  /** Shows an operator whether the block waits for room in the database. Runs before each such wait, and after the last. */
+  readonly showWaiting?: (isWaiting: boolean) => Effect.Effect<void>
   /** Waits before the next try. */
   readonly pause: (ms: number) => Effect.Effect<void>
 }
@@ -46,13 +49,17 @@ export const commitOnce = Effect.fnUntraced(function* (
 ) {
   const name = `${receipt.fenceOf ?? "transact"} in ${receipt.owner}`
   let tries = 0
-  const waitAfter = ({ message }: Error) =>
-    Effect.andThen(
-      ++tries % triesPerWarning === triesBeforeWarning
-        ? warnUnlessHeld(`${name} waits, and tries again: ${message}`)
-        : Effect.void,
-      receipt.pause(pauseMsAfter(tries))
-    )
+  let hasLackedRoom = false
+  const waitAfter = Effect.fnUntraced(function* (obstacle: Error) {
+    tries += 1
+    if (Predicate.isTagged(obstacle, "DatabaseFull")) {
+      hasLackedRoom = true
+      yield* logFull(name, `${name} waits, and tries again`)
+      yield* receipt.showWaiting?.(true) ?? Effect.void
+    } else if (tries % triesPerWarning === triesBeforeWarning)
+      yield* warnUnlessHeld(`${name} waits, and tries again: ${obstacle.message}`)
+    yield* receipt.pause(pauseMsAfter(tries))
+  })
   const runUntilKnown: Run = (_, block) =>
     run(name, block, undefined, (doubt) =>
       Effect.asVoid(Effect.andThen(waitAfter(doubt), receipt.find))
@@ -68,7 +75,10 @@ export const commitOnce = Effect.fnUntraced(function* (
         ? tryOnce(receipt.fenceOf === undefined ? run : runUntilKnown, name, receipt, body)
         : Effect.fail(new NotCommitted({ message: "its lease was not renewed in time" }))
     )
-    if (Exit.isSuccess(exit)) return exit.value
+    if (Exit.isSuccess(exit)) {
+      if (hasLackedRoom) yield* receipt.showWaiting?.(false) ?? Effect.void
+      return exit.value
+    }
     const obstacle = obstacleOf(Cause.squash(exit.cause))
     if (obstacle === undefined) defect = exit.cause as Cause.Cause<never>
     else yield* waitAfter(obstacle)

@@ -5,11 +5,12 @@
 import type { Database } from "@distri/core/database/node/Database"
 import type { Found } from "@distri/core/database/protocol/Documents"
 import { DbWrite } from "@distri/core/functions/DbWrite"
+import { rawOf } from "@distri/core/unstable/database/node/RawDatabase"
 import type { Operators, SingleOperation } from "@distri/store/command/Command"
 import * as Effect from "effect/Effect"
 import { getLocal, type Job, Jobs, type Request, Requests, toJson } from "../collections.ts"
 import { describeRequest, receiptKeyOf, shorten } from "../envelopes.ts"
-import { type ClaimedJob, JobLost } from "../jobs/currentJob.ts"
+import { type ClaimedJob, JobLost, noRoom } from "../jobs/currentJob.ts"
 import { replacesOwnJob } from "../jobs/withdrawals.ts"
 import { abandon, describeType, type Message } from "../messages/entities.ts"
 import { updateOf } from "../messages/requestUpdates.ts"
@@ -61,8 +62,16 @@ const accessToJob = ({ database }: Node, job: ClaimedJob) => {
       : new JobLost(
           `this attempt at a job of ${owner} ends here, because the job was withdrawn, or another worker has taken it over`
         )
+  let isShown = false
+  const showWaiting = (isWaiting: boolean) => {
+    if (isWaiting === isShown) return Effect.void
+    const changes = isWaiting ? { set: { cause: noRoom, waits: 0 } } : { unset: ["cause", "waits"] }
+    const update = { _tag: "UpdateDocument", collection, id, if: { claim }, ...changes } as const
+    const updating = rawOf(database).documents.execute(update)
+    return Effect.ignore(Effect.map(updating, () => (isShown = isWaiting)))
+  }
   return {
-    shared: { owner, pause, isLeased: job.isLeased },
+    shared: { owner, pause, isLeased: job.isLeased, showWaiting },
     get: Effect.flatMap(getLocal<Job>(database, collection, id), (found) =>
       found?.document.claim === claim ? Effect.succeed(found) : Effect.die(whyLost())
     ),
@@ -103,6 +112,11 @@ export const fenceOfJob = (node: Node, job: ClaimedJob): Receipt => {
   return {
     ...shared,
     fenceOf: "checkpoint",
+    // A refusal leaves no commit in doubt, so this wait may last.
+    showWaiting: (isWaiting) => {
+      startMs = undefined
+      return shared.showWaiting(isWaiting)
+    },
     find: Effect.flatMap(Effect.andThen(get, monotonicMs), (nowMs) =>
       nowMs - (startMs ??= nowMs) < waitMaxMs
         ? Effect.undefined
