@@ -10,7 +10,15 @@ import { getPriority } from "node:os"
 import { long } from "../../harness/tags.ts"
 import { BetterAuth } from "../src/index.ts"
 import * as Scrypt from "../src/internal/scrypt.ts"
-import { app, live, Me, password, test } from "./program.ts"
+import {
+  app,
+  emailAndPassword,
+  live,
+  Me,
+  password,
+  start as startWithGateway,
+  test
+} from "./program.ts"
 
 /** Accounts on `count` nodes, whose own `hash` takes `hashMs`. An unknown user costs a hash too. */
 const start = Effect.fnUntraced(function* (count: number, hashMs: number) {
@@ -119,7 +127,23 @@ long(live)(
   }
 )
 
-test("a full database refuses a sign-in without telling the visitor its sizes", function* () {
+live("[FL2] in a full database, a user signs in and out, but nobody signs up", function* () {
+  const accounts = BetterAuth.make(Me, { emailAndPassword, rateLimit: { enabled: true } })
+  const { auth, documents, logs, signIn, signUp, who } = yield* startWithGateway(accounts, {
+    databaseLimits: { maxDocuments: 100 }
+  })
+  yield* signUp("ada")
+  yield* documents.execute({ _tag: "CreateCollection", collection: "a" })
+  const add = documents.execute({ _tag: "AddDocument", collection: "a", document: {} })
+  assert.equal((yield* Effect.flip(Effect.forever(add)))._tag, "DatabaseFull")
+  const { login } = yield* signIn("ada")
+  assert.equal(yield* who(login), "ada@example.com")
+  assert.match(JSON.stringify((yield* signUp("bob")).json), /the database is full/)
+  assert.equal((yield* auth("/sign-out", {}, login)).status, 200)
+  assert.notMatch(logs.join("\n"), /\n\s+at /)
+})
+
+test("a full database without a reserve refuses a sign-in without telling the visitor its sizes", function* () {
   const auth = BetterAuth.make(Me, {
     emailAndPassword: { enabled: true },
     rateLimit: { enabled: true }
@@ -142,5 +166,5 @@ test("a full database refuses a sign-in without telling the visitor its sizes", 
     Effect.flip,
     Effect.provide(client)
   )
-  assert.match(message, /^the database is full, so nobody can sign in/)
+  assert.match(message, /^the database is full; try again/)
 })

@@ -55,12 +55,18 @@ export const renderPool = ({ busy, queued, replaced, services, threads }: PoolSt
   )
 }
 
+const renderForecast = ({ collection, fullInMs }: { collection?: string; fullInMs: number }) =>
+  field(
+    "DB Forecast",
+    `full in ${formatDuration(fullInMs)} at the current rate${collection ? `; ${collection} grows fastest` : ""}`
+  )
+
 const renderDatabase = (database: NonNullable<Diagnosis["database"]>) => {
-  const { bytes, cure, documents, largest, limit, resultBytes, utilization } = database
+  const { bytes, cure, documents, forecast, largest, limit, resultBytes, utilization } = database
   const size = `${plural(documents, "document")}, ${formatBytes(bytes)}`
   const results =
     resultBytes < 1e6 ? "" : `, and ${formatBytes(resultBytes)} of results for retries`
-  const advice = utilization < nearlyFull ? "" : `. ${cure}`
+  const advice = utilization < nearlyFull && !forecast?.isSoon ? "" : `. ${cure}`
   const rows = table(largest, {
     COLLECTION: ({ name }) => name,
     DOCUMENTS: (one) => one.documents,
@@ -72,6 +78,7 @@ const renderDatabase = (database: NonNullable<Diagnosis["database"]>) => {
       "DB Full",
       `${percent(utilization)} of ${limit === "memory" ? "the memory that it may use" : limit}: ${size}${results}${advice}`
     ),
+    ...(forecast === undefined ? [] : [renderForecast(forecast)]),
     ...(largest.length === 0 ? [] : [indented(rows)])
   ]
 }

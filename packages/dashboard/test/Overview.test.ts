@@ -11,6 +11,7 @@ type Extras = {
   servers: EngineServers
   replica: Partial<Reply["replica"]>
   storage: Reply["storage"]
+  diagnosis: Reply["diagnosis"]
 }
 
 const voters = ["a", "b", "c"]
@@ -60,7 +61,8 @@ const withWork = (work: Work | undefined, polls: ReadonlyArray<Poll>) =>
         overloaded,
         servers: poll[node]?.servers,
         replica,
-        storage: poll[node]?.storage
+        storage: poll[node]?.storage,
+        diagnosis: poll[node]?.diagnosis
       }
       return {
         info: { node: NodeId.make(node), address: node, services: [] },
@@ -105,6 +107,23 @@ it.each<[string, ReadonlyArray<Poll>, RegExp]>([
   ]
 ])("[DA3] the verdict on %s", (_, polls, expected) => {
   assert.match(Object.values(after(...polls).verdict).join(" "), expected)
+})
+
+const forecast = { fullInMs: 5 * 3_600_000, isSoon: true, collection: "results" }
+
+it.each<[object, RegExp]>([
+  [{ forecast: { ...forecast, isSoon: false } }, /^ok/],
+  [{ forecast }, /^warning .*will be full in 5 h. .*results grows fastest. Bound it./],
+  [{ isFull: true }, /^critical The database is full.*Bound it./],
+  [{ utilization: 1 }, /^critical The database is full/]
+])("[FL7] the verdict on a database with %j", (given, expected) => {
+  const sizes = { documents: 1, bytes: 1, resultBytes: 0, largest: [] }
+  const database = { ...sizes, utilization: 0.5, limit: "memory", cure: "Bound it" }
+  const poll = {
+    a: { diagnosis: { database } },
+    b: { diagnosis: { database: { ...database, ...given } } }
+  }
+  assert.match(Object.values(after(poll).verdict).join(" "), expected)
 })
 
 it("[BK13] the verdict has the age of the last backup, and a problem of any node's storage", () => {

@@ -1,7 +1,7 @@
 import { Client, CloudNode } from "@distri/core"
 import { Disk } from "@distri/core/log/storage/Disk"
 import { assert } from "@effect/vitest"
-import { Clock, Effect, Exit, Latch, Layer, Option, Scope, Tracer } from "effect"
+import { Clock, Context, Effect, Exit, Latch, Layer, Option, Scope, Tracer } from "effect"
 import { RpcGroup } from "effect/rpc"
 import { SeededRandom } from "../../harness/seededRandom.ts"
 import { simulated } from "../../harness/simulated.ts"
@@ -87,6 +87,29 @@ long(simulated)(
       assert.include(yield* Effect.flip(Effect.delay(rollout, "1 second")), "writes would stop")
       yield* Scope.close(scopes[1]!, Exit.void)
       assert.isFalse(yield* Effect.delay(probe, "2 seconds"))
+    }).pipe(Effect.scoped, Effect.provide(SeededRandom), Effect.provide(Platform))
+)
+
+simulated(
+  "[FL3] the check of writes fails while the database is full, with or without a node",
+  () =>
+    Effect.gen(function* () {
+      const listen = "127.0.0.1:1"
+      const options = { listen, databaseLimits: { maxDocuments: 1 } }
+      const node = yield* Layer.build(CloudNode.layer(RpcGroup.make(), options))
+      const client = yield* Layer.build(Client.layer({ seeds: [listen] }))
+      const checks = yield* Effect.forEach([Context.merge(node, client), client], (context) =>
+        Effect.provide(healthChecks, context)
+      )
+      const probe = Effect.forEach(checks, ({ writes }) =>
+        Effect.match(writes, { onSuccess: () => "ok", onFailure: (why) => why.split(",")[0] })
+      ).pipe(Effect.delay("1 second"))
+      const { execute } = Context.get(client, Client).documents
+      yield* execute({ _tag: "CreateCollection", collection: "a" })
+      yield* execute({ _tag: "AddDocument", collection: "a", document: { _id: "1" } })
+      assert.deepEqual(yield* probe, ["the database is full", "the database is full"])
+      yield* execute({ _tag: "DeleteDocument", collection: "a", id: "1" })
+      assert.deepEqual(yield* probe, ["ok", "ok"])
     }).pipe(Effect.scoped, Effect.provide(SeededRandom), Effect.provide(Platform))
 )
 

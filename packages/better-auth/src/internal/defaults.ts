@@ -20,7 +20,7 @@ import { addInvitations, senders } from "./mails.ts"
 import * as Memberships from "./memberships.ts"
 import type { Passwords } from "./passwords.ts"
 import * as Plugins from "./plugins.ts"
-import { noteFault, run } from "./promises.ts"
+import { isFull, noteFault, run } from "./promises.ts"
 import * as Revocations from "./revocations.ts"
 import type { Settings } from "./settings.ts"
 import { withInitTimeout } from "./slowPlugins.ts"
@@ -142,7 +142,9 @@ const makeLog = Effect.map(
         String(message).includes("Base URL is not set") ||
         details.some(
           (error) =>
-            error instanceof Store.RunEnded || (isAPIError(error) && error.statusCode < 500)
+            error instanceof Store.RunEnded ||
+            isFull(error) ||
+            (isAPIError(error) && error.statusCode < 500)
         )
       fork(
         Effect.logWithLevel(isExpected ? "Debug" : levels[level])(

@@ -42,6 +42,7 @@ const faults = [
   "Overloaded",
   "NotCommitted",
   "CollectionNotFound",
+  "DatabaseFull",
   "RateLimiterError"
 ]
 
@@ -52,9 +53,9 @@ export const noteFault = (error: Error): void => {
 }
 
 /** The error's own text is for the operator, whom the node's log has warned. */
-const noRoom = "the database is full, so nobody can sign in until its operator makes room"
+const noRoom = "the database is full; try again once its operator has made room"
 
-const isFull = (error: unknown): boolean =>
+export const isFull = (error: unknown): boolean =>
   Predicate.isTagged(error, "DatabaseFull") ||
   (error instanceof Error && isFull(Object(error).reason ?? error.cause))
 

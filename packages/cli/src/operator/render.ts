@@ -209,6 +209,8 @@ export const runHints = ({
 
 type QueueSummary = Work.WorkSummary["queues"][number]
 
+const room = "room in the database"
+
 export const queueColumns = (
   queues: ReadonlyArray<QueueSummary>,
   nowMs: number
@@ -216,7 +218,9 @@ export const queueColumns = (
   QUEUE: ({ name }) => name,
   ...countColumns(Work.JobState.literals, ({ jobs }: QueueSummary) => jobs),
   OLDEST: ({ oldestAt }) => ageOf(oldestAt, nowMs),
-  ...columnIfAny("WAITS FOR", queues, ({ waitsFor }) => waitsFor),
+  ...columnIfAny("WAITS FOR", queues, ({ waitsFor, waitsForRoom }) =>
+    waitsForRoom ? room : waitsFor
+  ),
   ...columnIfAny("LIMITS", queues, ({ limits }) => limits)
 })
 
@@ -252,7 +256,7 @@ export const queueHints = (queue: QueueSummary) => {
     ...pauseHints(queue),
     retrying > 0 && `${plural(retrying, "job")} retrying after a failure: ${list} --state pending`,
     jobs.waiting > 0 &&
-      `${plural(jobs.waiting, "job")} waiting for another release: ${list} --state waiting`,
+      `${plural(jobs.waiting, "job")} waiting for ${queue.waitsForRoom ? `${room}, which is full (distri stats)` : "another release"}: ${list} --state waiting`,
     jobs.failed > 0 && `${plural(jobs.failed, "job")} failed: ${list}`
   ].filter((hint) => hint !== false)
 }
@@ -262,14 +266,15 @@ const shownWaitMinMs = 2000
 
 export const jobColumns = (jobs: ReadonlyArray<Work.Job>, nowMs: number): Columns<Work.Job> => ({
   ID: ({ id }) => id,
-  STATE: ({ isRunning, state }) => (isRunning ? "running" : state),
+  STATE: ({ isRunning, state, waitsForRoom }) => (isRunning && !waitsForRoom ? "running" : state),
   ...columnIfAny("GROUP", jobs, ({ group }) => group),
   ...columnIfAny("PRIORITY", jobs, ({ priority }) => priority),
-  ...columnIfAny("WAITS FOR", jobs, ({ waitsFor, waitsUntil }) =>
-    waitsUntil && waitsUntil.getTime() > nowMs + shownWaitMinMs
+  ...columnIfAny("WAITS FOR", jobs, ({ waitsFor, waitsForRoom, waitsUntil }) => {
+    if (waitsForRoom) return room
+    return waitsUntil && waitsUntil.getTime() > nowMs + shownWaitMinMs
       ? `${waitsFor}, ends ${relativeTime(waitsUntil, nowMs)}`
       : waitsFor
-  ),
+  }),
   ATTEMPTS: ({ attempts }) => attempts,
   [jobs.some(({ state }) => state === "pending" || state === "waiting") ? "DUE" : "ENDED"]: ({
     at,

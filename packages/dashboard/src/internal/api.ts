@@ -1,5 +1,6 @@
 /** The JSON that the server sends and the page renders. */
 import type { CascadeStatus, MigrationStatus } from "@distri/core/cloud/DataServices"
+import type { Diagnosis } from "@distri/core/cloud/Diagnosis"
 import type { StorageStats } from "@distri/core/cloud/StorageStats"
 import type { WorkSummary } from "@distri/core/cloud/workflows/Work"
 import type { BuildSummary, SlowQuery } from "@distri/core/database/protocol/IndexStats"
@@ -120,6 +121,8 @@ export interface Overview {
   readonly durability: string | undefined
   /** Undefined unless the documents are on a server with standbys. */
   readonly servers: EngineServers | undefined
+  /** How full the database is, on the node that sees the least room. */
+  readonly database: (typeof Diagnosis.successSchema.Type)["database"]
   /** Undefined without continuous backup. */
   readonly archive: typeof StorageStats.successSchema.Type | undefined
   /** Whether some latencies cover a node's whole uptime, as nodes of earlier releases report them. */

@@ -1,5 +1,6 @@
 /** Polls the nodes only when a page asks, and at most once per interval for all pages together (DA2). */
 import type { Client } from "@distri/core/client/Client"
+import { Diagnosis } from "@distri/core/cloud/Diagnosis"
 import { EngineStats } from "@distri/core/cloud/EngineStats"
 import { DetailedStats, DashboardStats, StatsService } from "@distri/core/cloud/PublicServices"
 import { ReplicaStats } from "@distri/core/cloud/ReplicaStats"
@@ -102,6 +103,7 @@ const poll = Effect.fnUntraced(function* ({ call, nodes }: Client["Service"]) {
       storage: offers(StorageStats._tag)
         ? call(StorageStats, undefined, options)
         : Effect.undefined,
+      diagnosis: offers(Diagnosis._tag) ? call(Diagnosis, undefined, options) : Effect.undefined,
       threadPools: hasThreads(info) ? call(ThreadStats, undefined, options) : Effect.undefined,
       missingIndexes: offers(MissingIndexes._tag)
         ? call(MissingIndexes, {}, options)

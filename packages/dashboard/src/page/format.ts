@@ -56,3 +56,6 @@ export const list = (names: ReadonlyArray<string>, type: Intl.ListFormatType = "
   new Intl.ListFormat("en", { type }).format(
     names.length > 3 ? [...names.slice(0, 2), `${names.length - 2} more`] : names
   )
+
+export const waitReason = (of: { waitsFor?: string; waitsForRoom?: boolean }) =>
+  of.waitsForRoom ? "DB space" : of.waitsFor

@@ -1,7 +1,7 @@
 /** The verdict (the cloud's overall health) above each page and in its tab, the toolbar, and the key figures. */
 import type { Status, Verdict } from "../internal/api.ts"
 import { h, type View } from "./dom.ts"
-import { duration, number, time } from "./format.ts"
+import { duration, number, percent, time } from "./format.ts"
 import { frozen } from "./freeze.ts"
 import { sleep } from "./http.ts"
 import { columns, releasesOf } from "./nodes.ts"
@@ -62,7 +62,7 @@ export const showInTab = (place: string, verdict: Verdict | undefined, cluster =
 const barHeights = { ok: 4, warning: 11, critical: 20, unknown: 0 }
 
 export const keyFigures = (status: Status) => {
-  const { intervalMs, servers, verdictHistory: levels, voters } = status
+  const { database, intervalMs, servers, verdictHistory: levels, voters } = status
   // One SVG path per level, with a bar for each sample. The newest sample is at the right edge.
   const bars = { ok: "", warning: "", critical: "", unknown: "" }
   for (const [index, level] of levels.entries())
@@ -77,6 +77,8 @@ export const keyFigures = (status: Status) => {
     Version: number(status.version),
     "Writes/s": number(status.writesPerSecond),
     "Requests/s": number(sum(status.nodes.map(({ metrics }) => metrics.requests))),
+    ...(database && { Database: `${percent(database.utilization)} full` }),
+    ...(database?.forecast && { "Full in": duration(database.forecast.fullInMs) }),
     Durability: status.durability ?? "–",
     Release: releasesOf(status.nodes).join(", ") || "–",
     [`Health, last ${duration(historyLength * intervalMs)}`]: chart(

@@ -2,7 +2,7 @@
 import type { Job, JobState, WorkSummary } from "@distri/core/cloud/workflows/Work"
 import type { Json } from "../internal/api.ts"
 import { h } from "./dom.ts"
-import { dateTime, number } from "./format.ts"
+import { dateTime, number, waitReason } from "./format.ts"
 import { accordion, cell, muted, type Panel, table } from "./widgets.ts"
 import {
   type Action,
@@ -106,7 +106,7 @@ export class JobsPanel implements Panel {
     const rows = jobs.flatMap((job) => {
       const cells = [
         ...(isPending
-          ? [labelled("Waits for", job.isRunning ? "– (running)" : (job.waitsFor ?? "–"))]
+          ? [labelled("Waits for", job.isRunning ? "– (running)" : (waitReason(job) ?? "–"))]
           : []),
         labelled("Attempts", number(job.attempts)),
         labelled(timeTitle, dateTime(job.at)),

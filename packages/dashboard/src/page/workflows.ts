@@ -2,7 +2,7 @@
 import type { WorkSummary } from "@distri/core/cloud/workflows/Work"
 import type { Json, Status, Upkeep } from "../internal/api.ts"
 import { h, type View } from "./dom.ts"
-import { bytes, counted, dateTime, duration, number, percent, time } from "./format.ts"
+import { bytes, counted, dateTime, duration, number, percent, time, waitReason } from "./format.ts"
 import { JobsPanel, jobStates } from "./jobs.ts"
 import { reader } from "./reading.ts"
 import { currentRoute, navigate, type OpenPage } from "./router.ts"
@@ -133,12 +133,12 @@ const queueHeadings = ["Queue", ...jobStates.map(titleOf), "Retrying", "Oldest d
 
 const queueCells = (queue: Summary["queues"][number], oldest: string) => {
   const { isPaused, jobs, retrying = 0 } = queue
-  const waitsFor = isPaused ? "paused" : queue.waitsFor
+  const waitsFor = isPaused ? "paused" : waitReason(queue)
   return [
     ...jobStates.map((state) => countCell(state, jobs[state], isHeld(state) || state === "failed")),
     labelled("Retrying", number(retrying), retrying === 0 ? "muted" : "over"),
     labelled("Oldest due", oldest),
-    labelled("Waits for", waitsFor ?? "–", waitsFor === "paused" ? "over" : undefined)
+    labelled("Waits for", waitsFor ?? "–", isPaused || queue.waitsForRoom ? "over" : undefined)
   ]
 }
 

@@ -1,4 +1,5 @@
 /** Tracks one node from poll to poll: its rates, its history, and whether it is healthy. */
+import type { Diagnosis } from "@distri/core/cloud/Diagnosis"
 import type { DashboardStats } from "@distri/core/cloud/PublicServices"
 import type { ReplicaStats } from "@distri/core/cloud/ReplicaStats"
 import type { StorageStats } from "@distri/core/cloud/StorageStats"
@@ -22,6 +23,7 @@ export type Reply = Partial<Stats.Detailed & Extras> & {
   readonly servers?: EngineServers | null | undefined
   readonly replica?: typeof ReplicaStats.successSchema.Type | undefined
   readonly storage?: typeof StorageStats.successSchema.Type | undefined
+  readonly diagnosis?: Pick<typeof Diagnosis.successSchema.Type, "database"> | undefined
   readonly missingIndexes?: ReadonlyArray<MissingIndex> | undefined
   readonly threadPools?: ReadonlyArray<PoolStats> | undefined
   readonly kinds?: ReadonlyArray<ServiceKind> | undefined

@@ -62,7 +62,9 @@ export const step = (previous: State | undefined, poll: Poll): State => {
     replies.flatMap(({ servers, stats }) => (servers ? [[stats.node, servers] as const] : [])),
     { isDevelopment }
   )
+  const database = databaseOf(replies)
   const facts = {
+    database,
     engine,
     isDevelopment,
     atMs,
@@ -92,6 +94,7 @@ export const step = (previous: State | undefined, poll: Poll): State => {
     // A compute-only node may keep its copy in memory, whatever the voters do.
     durability: (leader ?? mostUpToDate)?.durability,
     servers: engine?.servers,
+    database,
     archive: archiveOf(replies, leader),
     hasLifetimeLatencies: replies.some(({ latencies }) => latencies === undefined),
     nodes: nodes.map(({ row }) => row),
@@ -104,6 +107,14 @@ export const step = (previous: State | undefined, poll: Poll): State => {
     events: previous ? eventsOf(previous, facts, verdict) : []
   }
   return { overview, nodes: byName, lastLeader, digests, divergentNodes }
+}
+
+/** A node that has just started has no forecast yet. */
+const databaseOf = (replies: ReadonlyArray<Reply>) => {
+  const all = replies
+    .flatMap(({ diagnosis }) => diagnosis?.database ?? [])
+    .toSorted((a, b) => b.utilization - a.utilization)
+  return all.find((each) => each.utilization >= 1 || each.isFull || each.forecast?.isSoon) ?? all[0]
 }
 
 /** The leader ships the log, so its report is current. That of another node may be a minute old. */

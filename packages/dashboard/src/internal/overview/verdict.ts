@@ -7,7 +7,7 @@ import { describeHold } from "@distri/core/unstable/cloud/MoveServices"
 import { counted, duration, list, number, percent } from "../../page/format.ts"
 import { sum } from "../../page/series.ts"
 import { isNearlyFull } from "../../page/space.ts"
-import type { Json, Level, Verdict } from "../api.ts"
+import type { Json, Level, Overview, Verdict } from "../api.ts"
 import { isSilent, limits, type TrackedNode } from "./nodes.ts"
 
 export interface Facts {
@@ -27,6 +27,7 @@ export interface Facts {
   readonly divergentNodes: ReadonlyArray<Pick<Stats, "node" | "version">>
   /** The message of the first call that failed in this poll, if any. */
   readonly error: string | undefined
+  readonly database?: Overview["database"]
   readonly work: Json<WorkSummary> | undefined
 }
 
@@ -43,8 +44,16 @@ const verdict = (level: Level, summary: string, detail: string): Verdict => ({
 /** While writes go on, a problem of workflows, storage or indexes makes the verdict yellow. One of the nodes comes first. */
 export const verdictOf = (facts: Facts): Verdict => {
   const cloud = cloudVerdict(facts)
+  const { database } = facts
+  if (database && (database.isFull ?? database.utilization >= 1) && cloud.level !== "critical")
+    return verdict(
+      "critical",
+      "The database is full: writes that add data fail.",
+      `${database.largest[0] ? `The largest collection is ${database.largest[0].name}. ` : ""}${database.cure}.`
+    )
   const problems = facts.leader
     ? [
+        ...growthProblems(facts),
         ...(facts.work ? workProblems(facts.work) : []),
         ...storageProblems(facts),
         ...indexProblems(facts)
@@ -66,6 +75,15 @@ export const verdictOf = (facts: Facts): Verdict => {
 const backupAge = ({ nodes }: Facts) => {
   const ages = nodes.flatMap(({ reply }) => reply?.storage?.backupAgeMs ?? [])
   return ages.length === 0 ? "" : ` The last backup is ${duration(Math.min(...ages))} old.`
+}
+
+function* growthProblems({ database }: Facts) {
+  if (!database?.forecast?.isSoon) return
+  const { collection, fullInMs } = database.forecast
+  yield {
+    summary: `The database will be full in ${duration(fullInMs)}.`,
+    detail: `${collection ? `The collection ${collection} grows fastest. ` : ""}${database.cure}.`
+  }
 }
 
 function* storageProblems({ nodes }: Facts) {

@@ -5,6 +5,7 @@
 import { Client } from "@distri/core/client/Client"
 import * as Rollout from "@distri/core/client/Rollout"
 import { CloudNode } from "@distri/core/cloud/CloudNode"
+import { Diagnosis } from "@distri/core/cloud/Diagnosis"
 import { StatsService } from "@distri/core/cloud/PublicServices"
 import { Database } from "@distri/core/database/node/Database"
 import type { Documents } from "@distri/core/database/protocol/Documents"
@@ -26,14 +27,14 @@ type Check = Effect.Effect<void, string>
 export const healthChecks = Effect.gen(function* () {
   const client = yield* Client
   const node = yield* Effect.serviceOption(CloudNode)
-  const { documents } = Option.getOrElse(yield* Effect.serviceOption(Database), () => client)
+  const database = Option.getOrUndefined(yield* Effect.serviceOption(Database))
+  const { documents } = database ?? client
+  const writes = Effect.andThen(checkWritesCommit(documents, client), checkRoom(database, client))
   return {
     ready: Option.isSome(node) ? checkNodeReady(node.value) : checkSomeNodeReady(client),
     // Probes share a result, so their rate does not set the rate of log entries. The check is
     // uninterruptible: if all its probes were interrupted, the cache would start a new write for the next.
-    writes: Effect.uninterruptible(
-      yield* Effect.cachedWithTTL(checkWritesCommit(documents, client), "500 millis")
-    ),
+    writes: Effect.uninterruptible(yield* Effect.cachedWithTTL(writes, "500 millis")),
     rollout: Effect.uninterruptible(
       yield* Effect.cachedWithTTL(checkRollout(client, node), "500 millis")
     )
@@ -91,6 +92,23 @@ const checkWritesCommit = (documents: Documents<CloudError>, client: Client["Ser
       )
     })
   )
+
+/** A full database still commits the probe. If no node tells its size, as up to 0.2.0, the probe alone decides. */
+const checkRoom = Effect.fnUntraced(function* (
+  database: Database["Service"] | undefined,
+  { call }: Client["Service"]
+) {
+  const usage = database?.usage
+    ? database.usage()
+    : (yield* Effect.orElseSucceed(
+        call(Diagnosis, undefined, { timeout: "500 millis" }),
+        () => undefined
+      ))?.database
+  if (usage !== undefined && (usage.isFull ?? usage.utilization >= 1))
+    return yield* Effect.fail(
+      'the database is full, so writes that add data fail; see "distri stats"'
+    )
+})
 
 const heldForMove =
   'writes are held for a move to PostgreSQL; once "distri engine move" has finished, restart all nodes with DISTRI_ENGINE. If it was interrupted, repeat it, or add --cancel'
