@@ -15,6 +15,7 @@ import { cascades } from "./db/Cascades.ts"
 import { exportCommand } from "./db/Export.ts"
 import { importCommand } from "./db/Import.ts"
 import { index } from "./db/Indexes.ts"
+import { keep } from "./db/Keep.ts"
 import { find, get, ls, watch } from "./db/Reads.ts"
 import { add, deleteCommand, drop, update } from "./db/Writes.ts"
 import { engine } from "./Engine.ts"
@@ -50,6 +51,7 @@ const db = Command.make("db").pipe(
     deleteCommand,
     drop,
     index,
+    keep,
     watch,
     cascades,
     exportCommand,

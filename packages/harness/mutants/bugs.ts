@@ -6,6 +6,7 @@
  *
  * A patch matches the source by its text. If you change a patched line, update the patch.
  */
+import { keepBugs } from "./keepBugs.ts"
 import { bug } from "./patch.ts"
 import { queueBugs } from "./queueBugs.ts"
 
@@ -479,6 +480,7 @@ export const bugs = {
   ...sharingBugs,
   ...pageBugs,
   ...queueBugs,
+  ...keepBugs,
   ...workflowBugs,
   ...storeBugs
 }

@@ -61,6 +61,21 @@ it("runs without a test framework, and each use has its own cloud", async () => 
   )
 })
 
+it.effect("[KP2] a collection bounds itself", () => {
+  class Logins extends Collection.make("logins", {
+    document: Schema.Struct({ _id: Schema.String, at: Schema.Int }),
+    keep: { newest: 2, by: "at" }
+  }) {}
+  const node = (options: CloudNodeOptions) =>
+    CloudNode.layer(RpcGroup.make(), { ...options, collections: [Logins] })
+  return Effect.gen(function* () {
+    const logins = yield* TestCloud.collection(Logins)
+    yield* logins.addAll([1, 2, 3].map((at) => ({ at })))
+    yield* Effect.sleep("1 second")
+    assert.deepEqual(yield* logins.distinct("at"), [2, 3])
+  }).pipe(Effect.provide(TestCloud.layer(node)))
+})
+
 it.effect("logs the defect of a handler, and nothing else", () => {
   const lines: Array<string> = []
   const logger = Logger.make(({ cause }) => void lines.push(Cause.pretty(cause)))

@@ -72,6 +72,7 @@ export const restore = Effect.fnUntraced(function* (
   })
   if (!(yield* Preview.confirmByFlag(total, options))) return
   yield* announce(`restores ${fields.join(", ")} in ${plural(total, "document")} of "${name}"`)
+  yield* Backup.suspendBound((yield* Client).documents, name)
   yield* note(`changed ${plural((yield* write(total)).updated, "document")}`)
 })
 

@@ -79,6 +79,16 @@ long(withBothSweepers)("[RF3] a cascade frees the files of what it deletes", fun
   yield* stay("b")
 })
 
+long(test)("[KP4] a bound frees the files of what it deletes", function* () {
+  class Scans extends Collection.make("scans", {
+    document: Schema.Struct({ _id: Schema.String, file: StoredFile }),
+    keep: { newest: 1, by: "_id" }
+  }) {}
+  const { client, send, stay } = yield* start({ collections: [Albums, Scans] })
+  for (const _id of ["a", "b"]) yield* client.collection(Scans).add({ _id, file: yield* send(_id) })
+  yield* stay("b")
+})
+
 long(withBothSweepers)("[FI2] the sweeper gets past a page of holds", function* () {
   const { albums, send, stay } = yield* start()
   const [first, last] = [yield* send("a"), yield* send("b")].toSorted((a, b) =>

@@ -6,6 +6,7 @@ import * as Schedule from "effect/Schedule"
 import type * as Collection from "../../database/collection/Collection.ts"
 import { uniqueOnSupplied } from "../../database/collection/internal/upgrades/supplied.ts"
 import type { FunctionHost } from "../../database/node/FunctionHost.ts"
+import { createWithBound, relaxBound } from "../../database/node/internal/bounds.ts"
 import { createDeclared } from "../../database/node/internal/createDeclared.ts"
 import { handleRemovedFields } from "../../database/node/internal/removedFields.ts"
 import * as WriteHold from "../../database/node/writeHold.ts"
@@ -87,7 +88,10 @@ export const ensure = Effect.fnUntraced(function* (
             ? Effect.andThen(creation, handleRemovedFields(documents, host.current, collection))
             : creation,
         // From now on, also if an operator drops an index.
-        Effect.map(() => missingIndexes?.onUse(collection)),
+        Effect.flatMap(() => {
+          missingIndexes?.onUse(collection)
+          return host ? relaxBound(documents, host.current, collection) : Effect.void
+        }),
         Effect.catchDefect((defect) =>
           Effect.logError("a collection that this node declares is invalid", defect)
         )
@@ -99,7 +103,14 @@ export const ensure = Effect.fnUntraced(function* (
 
 /** `createDeclared` throws for an invalid declaration, which `suspend` turns into a defect. */
 const create = (documents: Documents, collection: Collection.Any) =>
-  Effect.suspend(() => createDeclared(documents, collection)).pipe(
+  Effect.suspend(() =>
+    collection.declaredBound
+      ? Effect.andThen(
+          createWithBound(documents, collection),
+          createDeclared(documents, collection)
+        )
+      : createDeclared(documents, collection)
+  ).pipe(
     Effect.retry({
       while: ({ _tag }) => _tag === "Unavailable" || _tag === "Ambiguous" || _tag === "Overloaded",
       schedule: Schedule.spaced("100 millis")

@@ -13,6 +13,7 @@ import { LogMember, type LogStatus } from "../../log/LogMember.ts"
 import { LogBarrier } from "../../log/LogServices.ts"
 import { ReplicatedLog } from "../../log/ReplicatedLog.ts"
 import { scanMaxDefault } from "@distri/store/state/Base"
+import { boundsCollection } from "../../database/node/internal/systemCollections.ts"
 import { ConnectionPool } from "../../nodes/ConnectionPool.ts"
 import { coarseSleep } from "../../sharedTimer.ts"
 import type { Address } from "../../transport/Address.ts"
@@ -55,7 +56,7 @@ const refuseUnsupported = Effect.fnUntraced(function* ({ databaseLimits, languag
 })
 
 /** A node reads these without waiting. */
-const resident = [denyListCollection, consumers, Tallies.collection]
+const resident = [denyListCollection, consumers, Tallies.collection, boundsCollection]
 
 /** How long an unresponsive seed or leader can delay the start. */
 const replyTimeout = "2 seconds"

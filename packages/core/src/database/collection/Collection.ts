@@ -36,6 +36,7 @@ import type { Documents } from "../protocol/Documents.ts"
 import { decoding } from "./internal/checkedDocuments.ts"
 import { make as makeClient } from "./internal/collectionClient.ts"
 import { pickDefined } from "../protocol/internal/pickDefined.ts"
+import { type Bound, withBound } from "./internal/keep.ts"
 import { makeUpgrade } from "./internal/upgrades/chain.ts"
 import { chainOf } from "./internal/upgrades/Step.ts"
 import { checkVectorIndexes } from "./internal/vectorFields.ts"
@@ -133,6 +134,15 @@ export interface Options<S extends DocumentSchema, Referring extends string = ne
    * date.
    */
   readonly expires?: PathTo<S["Encoded"], Date | null>
+  /**
+   * Bounds the collection: the leader deletes all but the `newest` documents, in the order of `by`. With `per`, it keeps
+   * that many for each value of that field. On an existing collection, a new or lower bound needs `distri db keep`.
+   */
+  readonly keep?: {
+    readonly newest: number
+    readonly by: PathTo<S["Encoded"], number | Date | string>
+    readonly per?: PathTo<S["Encoded"], number | Date | string>
+  }
   /** A write beyond this many documents fails with `CollectionFull`. Default: only the database's limit. */
   readonly documentsMax?: number
   /** The most bytes of encoded documents and index entries. Default: only the database's limit. */
@@ -161,6 +171,8 @@ export interface Definition<S extends DocumentSchema> {
   readonly needsNoRules?: boolean
   /** @internal */
   readonly declaredReferences?: ReadonlyArray<DeclaredReference>
+  /** The option `keep`. @internal */
+  readonly declaredBound?: Bound
   /** By field, the spelling in which the collection's owner looks a string up. @internal */
   readonly lookupSpellings?: Readonly<Record<string, (text: string) => unknown>>
   /** A group of documents keeps one that `matches`, for as long as it has any. @internal */
@@ -247,6 +259,7 @@ const checkOptions = Checked.checker<Options<DocumentSchema>>(
     document: true,
     indexes: Checked.list,
     expires: Checked.text,
+    keep: true,
     documentsMax: Checked.nonNegative,
     bytesMax: Checked.nonNegative,
     upgrades: Checked.list,
@@ -261,6 +274,8 @@ const checkOptions = Checked.checker<Options<DocumentSchema>>(
       expiry: "expires",
       expiresAt: "expires",
       expireAfter: "expires",
+      capped: "keep",
+      retention: "keep",
       migrations: "upgrades",
       foreignKeys: "references",
       relations: "references",
@@ -304,18 +319,19 @@ export const make = <
   ([Referring] extends [never] ? unknown : WithReferences) => {
   checkOptions(options)
   // JavaScript callers may omit `options`. `over` then reports the missing schema.
-  const { indexes: given, open, references, ...rest } = options ?? {}
-  const indexes = (given ?? []).map((index) => {
+  const { indexes: given, keep, open, references, ...rest } = options ?? {}
+  const listed = (given ?? []).map((index) => {
     checkIndex(index)
     return pickDefined(index, Object.keys(indexFields))
   })
+  const named = { ...rest, collection: name, indexes: listed }
+  const bounded =
+    (keep ?? undefined) === undefined ? named : { ...named, ...withBound(named as never, keep!) }
   // A function, so that a class can extend it and inherit these fields as static members.
   const definition = Object.assign(function () {}, {
-    ...rest,
+    ...bounded,
     ...(open === true && { needsNoRules: true }),
-    collection: name,
-    indexes,
-    ...(references && withReferences(references, indexes as never))
+    ...(references && withReferences(references, bounded.indexes as never))
   }) as never
   chainOf(definition).check(definition)
   checkVectorIndexes(definition)

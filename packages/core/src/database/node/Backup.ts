@@ -16,6 +16,7 @@ import {
   CollectionExists,
   CollectionNotFound,
   DocumentNotFound,
+  InvalidCommand,
   InvalidDocument,
   RevisionMismatch
 } from "@distri/store/command/Refusal"
@@ -39,7 +40,7 @@ import { FileRecords, referencesIn } from "./internal/fileRecords.ts"
 import { mentionedIds } from "./internal/mentionedIds.ts"
 import { decodeAll } from "./internal/replica.ts"
 import * as Snapshots from "./internal/snapshots.ts"
-import { isSystemCollection } from "./internal/systemCollections.ts"
+import { isSystemCollection, liftBound } from "./internal/systemCollections.ts"
 
 /**
  * A backup cannot be read or restored, and nothing was changed. `issue` has the cause and the fix.
@@ -260,6 +261,7 @@ const checkRestoreOptions = Options.checker<RestoreOptions>(
  * the backup; an existing one keeps its own. To restore under another name, pass `{ ...collection, name }`.
  *
  * With `onConflict: "fail"` and without `drop`, nothing is written if any of the collections has a document.
+ * It suspends the bound (`keep`) of each collection that it writes.
  * The restore is not atomic; to continue an interrupted one, repeat it, with `keep` in place of `fail`.
  *
  * @category combinators
@@ -275,14 +277,32 @@ export const restore = Effect.fnUntraced(function* <E, E2 = never>(
   const onConflict = loading.onConflict ?? "fail"
   if (onConflict === "fail" && !drop) yield* requireEmpty(target, collections)
   yield* checkFiles(target, collections, onConflict === "keep" && !drop)
+  // The bound of a later collection could cascade into an earlier one.
+  for (const { name } of collections.slice(1)) yield* suspendBound(target, name)
   return yield* Effect.forEach(
     collections,
     Effect.fnUntraced(function* ({ definition, documents, name }) {
       const created = yield* createCollection(target, name, definition, drop)
+      yield* suspendBound(target, name)
       return { collection: name, created, ...(yield* bulkLoad(target, name, documents, loading)) }
     })
   )
 })
+
+/** Stops the collection's bound, which would delete restored documents. Returns whether it had one (KP7). @category combinators */
+export const suspendBound = <E>(target: Documents<E>, collection: string) =>
+  target.execute(liftBound(collection)).pipe(
+    Effect.andThen(
+      Effect.logWarning(
+        `the bound of "${collection}" is suspended, so the collection grows until you run: distri db keep ${collection}`
+      )
+    ),
+    Effect.as(true),
+    Effect.catchIf(hasNoBound, () => Effect.succeed(false))
+  )
+
+/** Nodes of 0.5.0 reject the write. */
+const hasNoBound = Schema.is(Schema.Union([CollectionNotFound, DocumentNotFound, InvalidCommand]))
 
 /** Fails if a document to be written has a file that the cloud does not know (BK16). @category combinators */
 export const checkFiles = Effect.fnUntraced(function* <E, E2>(

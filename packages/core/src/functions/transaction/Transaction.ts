@@ -365,9 +365,9 @@ export class Transaction {
 const runUninterruptibly = (steps: ReadonlyArray<() => Effect.Effect<unknown>>) =>
   Effect.uninterruptible(Effect.forEach(steps, Effect.suspend, { discard: true }))
 
-const unlisted = ({ collection }: Any) =>
+const unlisted = ({ collection, declaredBound }: Any) =>
   new Error(
-    `${collection} has references, which this node does not know; list it in the option collections`
+    `${collection} has ${declaredBound ? "the option keep" : "references"}, which this node does not know; list it in the option collections`
   )
 
 const usedAfterEnd = () =>

@@ -11,6 +11,7 @@ import * as Language from "@distri/store/command/Language"
 import { batchMax, readsMax } from "@distri/store/command/Limits"
 import { create } from "../../database/collection/internal/createCollection.ts"
 import { type Growth, growthOf } from "../../database/node/internal/limits.ts"
+import { createWithBound } from "../../database/node/internal/bounds.ts"
 import type { SerialCommit } from "../../database/node/internal/speculation.ts"
 import { eventsCollection } from "../../database/node/internal/systemCollections.ts"
 import type { WriteError } from "../../database/protocol/DatabaseError.ts"
@@ -126,7 +127,11 @@ export const addPrerequisites = (
     return Effect.flatMap(tx.host.enableLanguage(4), (outdated) =>
       outdated.length === 0 ? Effect.void : Effect.fail(needsLanguage4(tx)!(outdated))
     )
-  const creating = Effect.forEach(tx.missingCollections, (each) => create(documents, each))
+  const creating = Effect.forEach(tx.missingCollections, (each) =>
+    each.declaredBound
+      ? Effect.andThen(createWithBound(documents, each), create(documents, each))
+      : create(documents, each)
+  )
   return creating as Effect.Effect<unknown, WriteError>
 }
 

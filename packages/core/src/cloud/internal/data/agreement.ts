@@ -26,38 +26,55 @@ export const fingerprintOf = memoize(({ collection, document, upgrades = [] }: A
 /** Returns why not, for each node that may have another schema. A member that is down may come back with one. */
 export type FindDissent = (definition: Any) => Effect.Effect<ReadonlyArray<string>>
 
-export const make = Effect.fnUntraced(function* (self: string) {
+/** What the nodes must agree on. */
+export interface Subject {
+  readonly noun: string
+  readonly agrees: (
+    call: ReturnType<typeof callNode>,
+    definition: Any
+  ) => Effect.Effect<boolean, object>
+}
+
+const schemas: Subject = {
+  noun: "schema",
+  agrees: (call, definition) =>
+    Effect.map(call(ListMigrations, { count: false }), (all) =>
+      all.some(({ fingerprint }) => fingerprint === fingerprintOf(definition))
+    )
+}
+
+export const make = Effect.fnUntraced(function* (
+  self: string,
+  { agrees, noun }: Subject = schemas
+) {
   const [{ status }, { nodes }, pool] = [yield* LogMember, yield* NodeTable, yield* ConnectionPool]
   const others = Effect.map(status, ({ learners, voters }) => {
     const running = [...SubscriptionRef.getUnsafe(nodes).values()].filter(isRunning)
     const all = new Set([...voters, ...learners, ...running.map(({ info }) => info.node)])
     return [...all].filter((node) => node !== self).toSorted()
   })
-  const compareSchemas = (definition: Any, node: string) =>
-    callNode(pool.connectToNode(node))(ListMigrations, { count: false }).pipe(
+  const compare = (definition: Any, node: string) =>
+    agrees(callNode(pool.connectToNode(node)), definition).pipe(
       Effect.timeout("5 seconds"),
       Effect.match({
-        onSuccess: (all) =>
-          all.some(({ fingerprint }) => fingerprint === fingerprintOf(definition))
-            ? []
-            : [`${node} has another schema`],
+        onSuccess: (isSame) => (isSame ? [] : [`${node} has another ${noun}`]),
         onFailure: (error) =>
           "isNotOffered" in error && error.isNotOffered
-            ? [`${node} has another schema`]
+            ? [`${node} has another ${noun}`]
             : [`${node} does not answer`]
       })
     )
   /** A compute-only node has a say only in the collections that it lists (LM32). */
   const dissentOf = (definition: Any, node: string): Effect.Effect<ReadonlyArray<string>> => {
     const view = SubscriptionRef.getUnsafe(nodes).get(node as NodeId)
-    if (view === undefined || !isComputeOnly(view.info)) return compareSchemas(definition, node)
+    if (view === undefined || !isComputeOnly(view.info)) return compare(definition, node)
     return callNode(pool.connectToNode(node))(ComputeOnly, undefined).pipe(
       Effect.timeout("5 seconds"),
       Effect.map((names) => names.includes(definition.collection)),
       // Such nodes are killed at any time, which must not restart the delay of a migration.
       Effect.orElseSucceed(() => view.status === "up"),
       Effect.flatMap((hasSay) =>
-        hasSay ? compareSchemas(definition, node) : Effect.succeed<Array<string>>([])
+        hasSay ? compare(definition, node) : Effect.succeed<Array<string>>([])
       )
     )
   }

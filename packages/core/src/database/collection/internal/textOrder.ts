@@ -16,15 +16,17 @@ const isNumber = (ast: SchemaAST.AST) =>
     : ast._tag === "BigInt" || ast._tag === "Number"
 
 /** As in filters, a list stands for its elements. Recursive schemas are not entered. */
-const pathsIn = (ast: SchemaAST.AST, prefix: string): ReadonlyArray<string> => {
+export const numbersAsTextIn = (ast: SchemaAST.AST, prefix: string): ReadonlyArray<string> => {
   if (isNumber(ast) && SchemaAST.toEncoded(ast)._tag === "String") return [prefix.slice(0, -1)]
   const inner = (types: ReadonlyArray<SchemaAST.AST>) =>
-    types.flatMap((type) => pathsIn(type, prefix))
+    types.flatMap((type) => numbersAsTextIn(type, prefix))
   if (ast.encoding !== undefined) return inner(ast.encoding.map(({ to }) => to))
   if (ast._tag === "Union") return inner(ast.types)
   if (ast._tag === "Arrays") return inner([...ast.elements, ...ast.rest])
   return ast._tag === "Objects"
-    ? ast.propertySignatures.flatMap(({ name, type }) => pathsIn(type, `${prefix}${String(name)}.`))
+    ? ast.propertySignatures.flatMap(({ name, type }) =>
+        numbersAsTextIn(type, `${prefix}${String(name)}.`)
+      )
     : []
 }
 
@@ -46,7 +48,7 @@ const orderedIn = (value: unknown, prefix = "", depth = 0): ReadonlyArray<unknow
 }
 
 const warnerOf = memoize(({ collection, document }: Definition<DocumentSchema>) => {
-  const paths = new Set<unknown>(pathsIn(document.ast, ""))
+  const paths = new Set<unknown>(numbersAsTextIn(document.ast, ""))
   if (paths.size === 0) return null
   return (args: ReadonlyArray<unknown>) => {
     for (const path of args.flatMap((each) => orderedIn(each)))

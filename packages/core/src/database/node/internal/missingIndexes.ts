@@ -17,6 +17,7 @@ import {
   type MissingIndex,
   missingIn
 } from "../../protocol/MissingIndexes.ts"
+import { missingBound } from "./bounds.ts"
 import type { Reads } from "./reads.ts"
 import type { Replica } from "./replica.ts"
 import { interim } from "./transitions.ts"
@@ -40,11 +41,13 @@ export const make = ({ current }: Replica, { stateFor }: Reads) => {
   const seen = new WeakSet<Declared>()
   /** By their JSON, because a program may make equal definitions over and over. */
   const definitions = new Map<string, { declared: Declared; untilMs: number; typed?: Any }>()
+  const bounded = new Map<string, Any>()
   /** By command: what the previous check has found, and what has been logged. */
   let suspected = new Map<string, MissingIndex>()
   const logged = new Set<string>()
 
   const add = (definition: Declared, untilMs: number): undefined => {
+    if ("declaredBound" in definition) bounded.set(definition.collection, definition as Any)
     const declared = declaredBy(definition)
     if (declared === undefined) return
     const key = JSON.stringify(declared)
@@ -57,8 +60,13 @@ export const make = ({ current }: Replica, { stateFor }: Reads) => {
       entry.typed = definition as unknown as Any
   }
 
-  const findIn = ({ builds, collections }: State) => {
+  const findIn = (state: State) => {
+    const { builds, collections } = state
     const found = new Map<string, MissingIndex>()
+    for (const definition of bounded.values()) {
+      const missing = missingBound(state, definition)
+      if (missing) found.set(missing.command, missing)
+    }
     for (const { declared, typed } of definitions.values()) {
       const collection = Tree.get(collections, declared.collection)
       // A mutation creates a missing collection whole. `create` builds one index after the other.
@@ -105,7 +113,7 @@ export const make = ({ current }: Replica, { stateFor }: Reads) => {
   return {
     ...missingIndexes,
     check: Effect.suspend(() =>
-      definitions.size + logged.size === 0 ? Effect.void : Effect.ignore(check)
+      definitions.size + bounded.size + logged.size === 0 ? Effect.void : Effect.ignore(check)
     )
   }
 }

@@ -28,6 +28,7 @@ const none: ReadonlyArray<Edge> = []
 
 export class References {
   readonly edges: ReadonlyArray<Edge>
+  readonly #bounded: ReadonlySet<string>
   readonly #from: ReadonlyMap<string, ReadonlyArray<Edge>>
   readonly #to: ReadonlyMap<string, ReadonlyArray<Edge>>
 
@@ -42,6 +43,9 @@ export class References {
             !isUnchecked || collections.some((each) => each?.collection === to)
         )
         .map((each) => edgeOf(from, each, collections))
+    )
+    this.#bounded = new Set(
+      collections.flatMap((each) => (each?.declaredBound ? each.collection : []))
     )
     const by = (nameOf: (edge: Edge) => string) =>
       new Map(
@@ -63,9 +67,10 @@ export class References {
 
   /**
    * False for a definition that has references, of a collection that has none here. Those of a library do not count: a
-   * node without the accounts may use their collections.
+   * node without the accounts may use their collections. The same holds for a bound.
    */
-  knows({ collection, declaredReferences }: Any): boolean {
+  knows({ collection, declaredBound, declaredReferences }: Any): boolean {
+    if (declaredBound !== undefined && !this.#bounded.has(collection)) return false
     if (declaredReferences === undefined || this.#from.has(collection)) return true
     return declaredReferences.every(({ isUnchecked }) => isUnchecked)
   }

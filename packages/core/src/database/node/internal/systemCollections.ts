@@ -11,6 +11,13 @@ export const isSystemCollection = (collection: string): boolean =>
 /** The events of all topics (`functions/topics/storage.ts`). */
 export const eventsCollection = `${systemPrefix}events-v1`
 
+/** The bounds that are in force (`bounds.ts`). */
+export const boundsCollection = `${systemPrefix}bounds-v1`
+
+/** Lifts a collection's bound. Any writer may send it, as a restore must: it only stops deletes (KP7). */
+export const liftBound = (id: string) =>
+  ({ _tag: "DeleteDocument", collection: boundsCollection, id }) as const
+
 /** Whether `Stats` lists the collection. Events and those of `@distri/cluster` are, because they grow with use. */
 export const isListed = (collection: string): boolean =>
   !isSystemCollection(collection) ||
@@ -19,6 +26,8 @@ export const isListed = (collection: string): boolean =>
 
 /** The error for a remote caller's write, if the write touches a system collection. */
 export const systemWriteError = (operation: Operation): Refused | undefined => {
+  if (operation._tag === "DeleteDocument" && operation.collection === boundsCollection)
+    return undefined
   if (operation._tag === "Batch")
     return [...operation.operations, ...(operation.reads ?? [])]
       .map(systemAccessError)

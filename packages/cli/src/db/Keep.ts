@@ -1,0 +1,88 @@
+/** `distri db keep`: shows the bounds of collections, and puts a declared one into force (KP5). */
+import { Backup, Client } from "@distri/core"
+import { ApplyBound, ListBounds } from "@distri/core/unstable/cloud/BoundServices"
+import * as Command from "effect/cli/Command"
+import * as Effect from "effect/Effect"
+import { discoverViews, withClient } from "../Connection.ts"
+import { booleanFlag, optionalArgument } from "../Flags.ts"
+import { explainErrors } from "../operator/Operator.ts"
+import { describe, formatNumber, note, notFound, plural, report, reportAll } from "../Output.ts"
+import { failCommand } from "../Program.ts"
+
+const listBounds = Effect.gen(function* () {
+  const isOffered = (yield* discoverViews).some(({ info }) =>
+    info.services.some(({ name }) => name === ListBounds._tag)
+  )
+  return isOffered ? yield* (yield* Client).call(ListBounds, undefined) : []
+})
+
+export const keep = Command.make(
+  "keep",
+  {
+    collection: optionalArgument(
+      "COLLECTION",
+      "The name of the collection. Without it, lists all bounds"
+    ),
+    yes: booleanFlag(
+      "yes",
+      "Applies the bound. Without it, the command only counts the documents to delete"
+    ),
+    force: booleanFlag(
+      "force",
+      "Applies the bound even if a node declares another one or does not respond"
+    ),
+    suspend: booleanFlag("suspend", "Stops the deletes, until the bound is applied again")
+  },
+  Effect.fnUntraced(
+    function* ({ collection, force, suspend, yes }) {
+      const { call, documents } = yield* Client
+      if (suspend && (yes || force))
+        return yield* failCommand("give --suspend without --yes and --force")
+      if (collection === undefined && (suspend || yes || force))
+        return yield* failCommand(`name the collection; "distri db keep" lists the bounds`)
+      if (suspend && (yield* Backup.suspendBound(documents, collection!))) return
+      const all = yield* listBounds
+      if (all.length === 0)
+        return yield* (collection === undefined ? note : failCommand)(
+          "no collection that the nodes list has the option keep"
+        )
+      if (collection === undefined)
+        return yield* reportAll(all, {
+          COLLECTION: (one) => one.collection,
+          DECLARED: (one) => one.declared,
+          "IN FORCE": (one) => one.inForce ?? "none"
+        })
+      const status = all.find((one) => one.collection === collection)
+      if (status === undefined)
+        return yield* notFound(
+          "bounded collection",
+          collection,
+          all.map((one) => one.collection)
+        )
+      if (suspend) return yield* note(`"${collection}" has no bound in force`)
+      const request = { collection, force, isDryRun: !yes }
+      const result = yield* call(ApplyBound, request, { timeout: "10 minutes" })
+      const { declared, documents: total, excess } = result
+      if (excess === undefined)
+        return yield* report(
+          result,
+          `"${collection}" now keeps the ${declared}; the leader deletes the rest in the background`
+        )
+      const counted = `${formatNumber(excess)} of ${plural(total, "document")}`
+      yield* status.inForce === declared
+        ? report(result, `"${collection}" keeps the ${declared}; beyond that now: ${counted}`)
+        : failCommand(
+            `keeping the ${declared} would delete ${counted} of "${collection}"; confirm with --yes`
+          )
+    },
+    (command) => explainErrors(command)
+  )
+).pipe(
+  describe(
+    "Lists the bounds that collections declare with the option keep, and applies a new or lower one, which deletes documents. Requires the cloud key, if the cloud has one",
+    "distri db keep",
+    "distri db keep results",
+    "distri db keep results --yes"
+  ),
+  withClient
+)

@@ -1,0 +1,206 @@
+/**
+ * Lets the leader delete the documents beyond a collection's bound (KP2 to KP4).
+ *
+ * A step reads the excess of the groups that writes have named (`Backlog.ts`), and deletes it in mutations, so
+ * references and files count as for any delete of `db`.
+ *
+ * **Gotcha**: a mutation validates the stored bound and the documents that it deletes, but not the newer ones. Otherwise
+ * it would conflict with every insert. So a document is deleted if it was beyond the bound, and has not changed since.
+ */
+import * as Arr from "effect/Array"
+import * as Effect from "effect/Effect"
+import { selectionMaxBytes } from "@distri/store/command/Limits"
+import * as Base from "@distri/store/state/Base"
+import * as KeyText from "@distri/store/state/KeyText"
+import type { Stored } from "@distri/store/state/State"
+import { equals } from "@distri/store/value/Compare"
+import type { Fields, Value } from "@distri/store/value/Value"
+import type { Change, Dropped } from "@distri/store/watch/Change"
+import type { Any } from "../../../database/collection/Collection.ts"
+import { pathsOf } from "../../../database/collection/internal/keep.ts"
+import { Bounds, inForce, recordIn } from "../../../database/node/internal/bounds.ts"
+import { DbRead } from "../../../functions/DbRead.ts"
+import type { Host } from "../../../functions/Host.ts"
+import type * as LocalMutations from "../../../functions/node/LocalMutations.ts"
+import type * as LocalQueries from "../../../functions/node/LocalQueries.ts"
+import { keptIn } from "../../../functions/references/storage.ts"
+import { sourceOf } from "../../../functions/stored/scan.ts"
+import { asSystem } from "../../../functions/System.ts"
+import { leaderTask, type Stepped } from "../../../log/leaderTask.ts"
+import { Backlog, type Group, groupsMax } from "../../pure/Backlog.ts"
+import { isTransient } from "../data/rewriting.ts"
+import { deleteUnchanged } from "./deletes.ts"
+import { findObstacle, isKey, makeFilterOf, nextGroups, valueAt } from "./groups.ts"
+
+export interface Runners {
+  readonly host: Host
+  readonly mutations: LocalMutations.Run
+  readonly queries: LocalQueries.Run
+}
+
+interface Trimmer extends Runners {
+  readonly definition: Any
+  readonly filterOf: (key: Value) => Fields
+  readonly backlog: Backlog
+  /** By group: the documents whose delete has failed. The steps pass over them until the next retry. */
+  readonly held: Map<string, { readonly key: Value; readonly ids: Set<string> }>
+  retriedMs: number
+}
+
+/** The documents of one step, of one read, and of one mutation. */
+const [stepMax, readMax, deletesMax] = [20_000, 4000, 1000]
+/** Once a step has caught up, the next one waits, so that it covers several writes. */
+const restMs = 250
+const surveyPages = 20
+const retryMs = 60_000
+
+/** Never ends. */
+export const keepTrimmed = (runners: Runners, definition: Any) => {
+  const { host } = runners
+  const [backlog, held, filterOf] = [new Backlog(), new Map(), makeFilterOf(definition)]
+  const trimmer: Trimmer = { ...runners, definition, filterOf, backlog, held, retriedMs: 0 }
+  host.onChanges({
+    push: (_, changes) => changes.forEach((change) => note(trimmer, change)),
+    reset: () => backlog.invalidate()
+  })
+  const wakers: Array<() => void> = []
+  const wakeAll = () => wakers.forEach((wake) => wake())
+  host.onState(wakeAll)
+  const task = (hasWork: () => boolean, step: (it: Trimmer) => Effect.Effect<Stepped, unknown>) =>
+    leaderTask({
+      name: `the bound of "${definition.collection}"`,
+      onChange: (wake) => void wakers.push(wake),
+      hasWork: () => hasWork() && inForce(host.current(), definition) !== undefined,
+      step: () => Effect.ensuring(step(trimmer), Effect.sync(wakeAll)),
+      isTransient
+    })
+  // Separate tasks, because the rests of one must not delay the deletes.
+  const tasks = [
+    task(() => backlog.size > 0, trim),
+    task(() => backlog.isSurveying && backlog.size < groupsMax / 2, survey),
+    task(() => held.size > 0, retry)
+  ]
+  return Effect.all(tasks, { concurrency: "unbounded" })
+}
+
+const note = ({ backlog, definition }: Trimmer, change: Change | Dropped) => {
+  if (change.kind === "dropped") return
+  const { after, before, collection, id } = change
+  if (collection === Bounds.collection && id === definition.collection) backlog.invalidate()
+  if (collection !== definition.collection || after === undefined) return
+  const bound = definition.declaredBound!
+  const isSame = (path: string) =>
+    equals(valueAt(before!.document, path), valueAt(after.document, path))
+  if (before !== undefined && pathsOf(bound).every(isSame)) return
+  const key = valueAt(after.document, bound.per)
+  if (bound.per === undefined || isKey(key)) backlog.add(key, 1)
+}
+
+/** Has every change that the backlog has noted. */
+const latestSource = Effect.fnUntraced(function* ({ definition, host }: Trimmer) {
+  const source = sourceOf(host, yield* host.latest)
+  const obstacle = yield* findObstacle(source, definition)
+  return obstacle === undefined ? source : yield* Effect.fail(new Error(obstacle))
+})
+
+const survey = Effect.fnUntraced(function* (trimmer: Trimmer) {
+  const { backlog, definition } = trimmer
+  let after = backlog.surveyed()
+  const source = yield* latestSource(trimmer)
+  for (let pages = 0; pages < surveyPages; pages += 1) {
+    const { keys, last } = yield* nextGroups(source, definition, after)
+    for (const key of keys) backlog.add(key, 1)
+    backlog.advance((after = last))
+    if (last === undefined) break
+  }
+  return {}
+})
+
+/** Tries at most ten held documents per second, however many there are. */
+const retry = (trimmer: Trimmer) =>
+  Effect.sync((): Stepped => {
+    const { backlog, held, host } = trimmer
+    const count = [...held.values()].reduce((sum, { ids }) => sum + ids.size, 0)
+    if (host.elapsedMs() - trimmer.retriedMs >= Math.max(retryMs, 100 * count)) {
+      for (const { ids, key } of held.values()) backlog.add(key, ids.size)
+      held.clear()
+      trimmer.retriedMs = host.elapsedMs()
+    }
+    return { afterMs: retryMs, weight: 0 }
+  })
+
+const trim = (trimmer: Trimmer) => {
+  const { backlog, definition, host } = trimmer
+  // An engine loads whole documents, so large ones make a step smaller.
+  const kept = host.isExternal ? keptIn(host.current(), definition.collection) : undefined
+  const fitting = kept ? Math.ceil((selectionMaxBytes * Base.size(kept)) / kept.bytes) : Infinity
+  const groups = backlog.take(Math.min(stepMax, fitting))
+  return Effect.onError(trimGroups(trimmer, groups, backlog.size > 0), () =>
+    Effect.sync(() => groups.forEach(({ excess, key }) => backlog.add(key, excess)))
+  )
+}
+
+const trimGroups = Effect.fnUntraced(function* (
+  trimmer: Trimmer,
+  groups: ReadonlyArray<Group>,
+  isBehind: boolean
+) {
+  const { backlog, definition, held, host } = trimmer
+  const { state } = yield* latestSource(trimmer)
+  const [bound, record] = [inForce(state, definition), recordIn(state, definition.collection)]
+  if (bound === undefined) return {}
+  const reading = Effect.forEach(groups, (group) => readExcess(trimmer, bound.newest, group), {
+    concurrency: host.isExternal ? 64 : 1
+  })
+  const pages = yield* trimmer.queries("distri/Keep", asSystem(reading))
+  const found = pages.flatMap(({ documents }) => documents)
+  const failures = yield* Effect.forEach(
+    Arr.chunksOf(found, deletesMax),
+    (chunk) => deleteUnchanged(trimmer.mutations, definition, record!, chunk),
+    { concurrency: "unbounded" }
+  )
+  for (const { document, issue } of failures.flat()) {
+    const key = valueAt(document, bound.per)
+    const entry = held.get(KeyText.of(key)) ?? { key, ids: new Set() }
+    held.set(KeyText.of(key), entry)
+    entry.ids.add(document._id)
+    const { collection } = definition
+    host.warn(
+      "keep",
+      collection,
+      () => `"${collection}" keeps documents beyond its bound: ${issue}`
+    )
+  }
+  const unfinished = groups.filter((_, at) => pages[at]!.hasMore)
+  for (const { excess, key } of unfinished) backlog.add(key, Math.min(8 * excess, readMax))
+  // An engine passes `newest` index entries for each group. No weight, because deletes must keep up with the writers.
+  const afterMs = restMs + (host.isExternal ? bound.newest / 200 : 0)
+  return { afterMs: isBehind || unfinished.length > 0 ? 0 : afterMs, weight: 0 }
+})
+
+/** Newest first, a group has the documents to keep, the new excess, those that are held, and any older excess. */
+const readExcess = Effect.fnUntraced(function* (
+  { definition, filterOf, held }: Trimmer,
+  newest: number,
+  { excess, key }: Group
+) {
+  const { find } = yield* DbRead
+  const { collection, declaredBound } = definition
+  const { ids } = held.get(KeyText.of(key)) ?? {}
+  const limit = Math.min(excess + 1, readMax)
+  const read = {
+    collection,
+    filter: filterOf(key),
+    sort: [[declaredBound!.by, -1]],
+    limit
+  } as const
+  const byId = new Map<string, Stored>()
+  let hasMore = false
+  for (const skip of ids ? [newest, newest + ids.size] : [newest]) {
+    const page = yield* find(definition, { ...read, skip })
+    const free = page.filter(({ document }) => !ids?.has(document._id))
+    for (const stored of free) byId.set(stored.document._id, stored)
+    hasMore ||= page.length === limit && free.length > 0
+  }
+  return { documents: [...byId.values()], hasMore }
+})

@@ -1,0 +1,342 @@
+/** Collections that bound themselves. `KeepModel.test.ts` has the faults, and the command has its test in `cli`. */
+import { assert, it } from "@effect/vitest"
+import { Effect, Schedule, Schema, Stream } from "effect"
+import { long, onEngines, onPostgres } from "../../../harness/tags.ts"
+import { ApplyBound } from "../../src/cloud/BoundServices.ts"
+import { Backlog, groupsMax } from "../../src/cloud/pure/Backlog.ts"
+import { Backup, Collection, db, TakeBackup } from "../../src/index.ts"
+import { bodyOf, type Cloud, Look, test } from "./mutations.ts"
+import { later, untilSwept } from "./referring.ts"
+import { range } from "./topics.ts"
+
+const { Int, String: _id } = Schema
+const document = Schema.Struct({ _id, monitor: Schema.String, at: Int })
+const resultsWith = (keep?: { newest: number; by: "at" | "_id"; per?: "monitor" }) =>
+  Collection.make("results", { document, ...(keep && { keep }) })
+const perMonitor = (newest: number) => resultsWith({ newest, per: "monitor", by: "at" })
+const [Unbounded, Results] = [resultsWith(), perMonitor(2)]
+const bounded = { collections: [Results] }
+
+const resultsOf = (monitor: string, times: ReadonlyArray<number>) =>
+  times.map((at) => ({ _id: `${monitor}${at}`, monitor, at }))
+const add = ({ client }: Cloud, monitor: string, ...times: ReadonlyArray<number>) =>
+  client.collection(Unbounded).addAll(resultsOf(monitor, times))
+
+const idsIn = ({ client }: Cloud, collection = "results") =>
+  Effect.map(client.documents.distinct(collection, "_id"), (ids) => ids.join())
+
+/** Waits until the collection has shrunk to `count`, and returns its ids. */
+const shrunkTo = (cloud: Cloud, count: number, collection = "results") =>
+  Effect.repeat(cloud.client.documents.count(collection), {
+    until: (now) => now <= count,
+    schedule: Schedule.spaced("50 millis")
+  }).pipe(Effect.andThen(idsIn(cloud, collection)))
+
+const settled = (cloud: Cloud) => Effect.delay(idsIn(cloud), "5 seconds")
+
+const apply = ({ client }: Cloud, isDryRun = false) =>
+  client.call(ApplyBound, { collection: "results", force: false, isDryRun })
+
+const deploy = (cloud: Cloud, definition: Collection.Any, nodes = cloud.nodes) =>
+  Effect.forEach(nodes, ({ port, stop }) =>
+    Effect.andThen(stop, cloud.start(port, { collections: [definition] }))
+  )
+
+const Odd = Schema.Struct({
+  _id,
+  at: Schema.Date,
+  kind: Schema.Literals(["a", "b"]),
+  inner: Schema.Struct({ at: Int }),
+  loose: Schema.optionalKey(Schema.Struct({ at: Int })),
+  maybe: Schema.optionalKey(Int),
+  nullable: Schema.NullOr(Int),
+  filled: Int.pipe(Schema.withDecodingDefault(Effect.succeed(0))),
+  tags: Schema.Array(Schema.String),
+  text: Schema.FiniteFromString
+})
+const odd = (keep: unknown, others = {}) =>
+  Collection.make("odd", { document: Odd, keep: keep as never, ...others })
+
+it.each([
+  [100, `write keep: { newest: 100, by: "at" }`],
+  [{ newest: 0, by: "at" }, "newest must be a whole number from 1"],
+  [{ newest: 1.5, by: "at" }, "newest must be a whole number from 1"],
+  [{ newest: "9", by: "at" }, "newest must be a whole number from 1"],
+  [{ last: 9, by: "at" }, `did you mean "newest"?`],
+  [{ newest: 9 }, "by must name the field"],
+  [{ newest: 9, by: "at", tenant: "kind" }, `has no option "tenant"; it has newest, by, per`],
+  [{ newest: 9, by: "at", per: ["kind"] }, "must be a string"],
+  [{ newest: 9, by: "at", per: "at" }, "other than by and _id"],
+  [{ newest: 9, by: "at", per: "_id" }, "other than by and _id"],
+  ...["ta", "maybe", "nullable", "tags", "tags.0", "inner", "loose.at"].flatMap((path) =>
+    [{ by: path }, { by: "at", per: path }].map((paths) => [
+      { newest: 9, ...paths },
+      `"${path}" must be a field that every document has`
+    ])
+  ),
+  [{ newest: 9, by: "text" }, `"10" would be older than "9"`]
+] as Array<[unknown, string]>)("[KP1] rejects keep: %j", (keep, message) => {
+  assert.throws(() => odd(keep), TypeError, message)
+})
+
+it("[KP1] a bound has one index, and must be below documentsMax", () => {
+  const keysOf = (keep: object, others = {}) =>
+    odd({ newest: 9, ...keep }, others).indexes.map(({ keys }) => keys.join())
+  assert.deepEqual(keysOf({ by: "inner.at", per: "kind" }), ["kind,inner.at"])
+  assert.deepEqual(keysOf({ by: "filled" }), ["filled"])
+  assert.deepEqual(keysOf({ by: "_id", per: "text" }), ["text"])
+  assert.deepEqual(keysOf({ by: "_id" }), [])
+  assert.deepEqual(keysOf({ by: "at" }, { indexes: [{ name: "own", keys: ["at"] }] }), ["at"])
+  assert.throws(() => keysOf({ by: "at" }, { documentsMax: 9 }), "raise or remove documentsMax")
+})
+
+test("[KP1] a mutation does not write a bounded collection that its node lacks", function* (cloud) {
+  yield* cloud.run(bodyOf(db(Results).add({ monitor: "a", at: 1 })))
+  assert.include(cloud.takeLog(), "results has the option keep, which this node does not know")
+})
+
+onEngines(test)(
+  "[KP2] keeps the newest of each group, however they are written",
+  function* (cloud) {
+    const results = cloud.client.collection(Results)
+    yield* add(cloud, "a", 3, 1, 4, 2)
+    yield* add(cloud, "c", 1)
+    yield* cloud.run(bodyOf(db(Results).addAll(resultsOf("b", [7, 8, 9]))))
+    assert.equal(yield* shrunkTo(cloud, 5), "a3,a4,b8,b9,c1")
+    yield* results.update("c1", { set: { monitor: "b", at: 20 } })
+    assert.equal(yield* shrunkTo(cloud, 4), "a3,a4,b9,c1")
+    yield* results.addAll(["x", "y", "z"].map((id) => ({ _id: id, monitor: "a", at: 5 })))
+    assert.equal(yield* shrunkTo(cloud, 4), "b9,c1,y,z")
+  },
+  { ...bounded, size: 3 }
+)
+
+test(
+  "[KP2] a document without a valid by or per is neither counted nor deleted",
+  function* (cloud) {
+    const invalid = [{ monitor: "a" }, { monitor: "a", at: "1" }, { at: 1 }, { at: 2 }, { at: 3 }]
+    for (const [at, fields] of invalid.entries())
+      yield* cloud.client.documents.execute({
+        _tag: "AddDocument",
+        collection: "results",
+        document: { _id: `x${at}`, ...fields }
+      })
+    yield* add(cloud, "a", 1, 2, 3)
+    assert.equal(yield* settled(cloud), "a2,a3,x0,x1,x2,x3,x4")
+  },
+  bounded
+)
+
+long(onPostgres(test))(
+  "[KP2] bounds a whole collection, also beyond the limits of one read",
+  function* (cloud) {
+    const ids = range(21_000).map((at) => String(at).padStart(5, "0"))
+    const results = cloud.client.collection(Unbounded)
+    yield* results.addAll(ids.map((id) => ({ _id: id, monitor: "a", at: 0 })))
+    yield* Effect.repeat(results.count(), {
+      until: (count) => count <= 11_000,
+      schedule: Schedule.spaced("50 millis")
+    })
+    const counts = [yield* results.count(), yield* results.count({ _id: { $gte: "10000" } })]
+    assert.deepEqual(counts, [11_000, 11_000])
+  },
+  { collections: [resultsWith({ newest: 11_000, by: "_id" })] }
+)
+
+test(
+  "[KP2] a live query sees the deletes",
+  function* (cloud) {
+    const oldest = bodyOf(Effect.map(db(Results).find({ sort: [["at", 1]] }), ([it]) => it?._id))
+    yield* add(cloud, "a", 1, 2)
+    const seen = cloud.client.live(Look, cloud.payloadOf(oldest)).pipe(
+      Stream.map(({ value }) => value),
+      Stream.tap((id) => (id === "a1" ? add(cloud, "a", 3) : Effect.void)),
+      Stream.take(2)
+    )
+    assert.deepEqual(yield* Stream.runCollect(seen), ["a1", "a2"])
+  },
+  bounded
+)
+
+test(
+  "[KP3] an idle bound writes nothing, and one commit serves many writes and groups",
+  function* (cloud) {
+    const version = Effect.map(cloud.leader.node.stats, (stats) => stats.version)
+    const addToAll = (at: number) =>
+      cloud.client.collection(Results).addAll(range(90).map((it) => ({ monitor: `m${it}`, at })))
+    yield* Effect.forEach([1, 2], addToAll)
+    const before = yield* Effect.delay(version, "5 seconds")
+    assert.equal(yield* Effect.delay(version, "2 minutes"), before)
+    yield* addToAll(3)
+    yield* Effect.sleep("1 second")
+    assert.equal(yield* cloud.client.documents.count("results"), 180)
+    // The insert, the delete, and the command that enables the language of mutations.
+    assert.isAtMost((yield* version) - before, 3)
+  },
+  bounded
+)
+
+it("[KP3] the backlog lists only the written groups, and falls back to a survey", () => {
+  const backlog = new Backlog()
+  backlog.add("before the survey", 1)
+  assert.isUndefined(backlog.surveyed())
+  backlog.advance(undefined)
+  for (const key of ["a", "b", "a", 1]) backlog.add(key, 1)
+  assert.deepEqual(backlog.take(4), [
+    { key: "a", excess: 2 },
+    { key: "b", excess: 1 }
+  ])
+  assert.deepEqual([backlog.size, backlog.isSurveying], [1, false])
+  for (const key of range(groupsMax + 9)) backlog.add(key, 1)
+  assert.deepEqual([backlog.size, backlog.isSurveying], [groupsMax, true])
+})
+
+class Monitors extends Collection.make("monitors", { document: Schema.Struct({ _id }) }) {}
+class Latest extends Collection.make("results", {
+  document,
+  keep: { newest: 2, by: "at" },
+  references: { monitor: { to: Monitors, onDelete: "cascade" } }
+}) {}
+const childOf = (onDelete: "cascade" | "clear" | "refuse") =>
+  Collection.make(onDelete, {
+    document: Schema.Struct({ _id, result: Schema.NullOr(Schema.String) }),
+    references: { result: { to: Latest, onDelete } }
+  })
+const [Bodies, Notes, Incidents] = [childOf("cascade"), childOf("clear"), childOf("refuse")]
+const referring = { collections: [Monitors, Latest, Bodies, Notes, Incidents] }
+
+const addReferrers = (cloud: Cloud) =>
+  cloud.run(function* () {
+    yield* db(Monitors).add({ _id: "a" })
+    yield* db(Latest).addAll(resultsOf("a", range(9)))
+    yield* db(Bodies).addAll(["a0", "a3", "a8"].map((result) => ({ _id: result, result })))
+    yield* db(Notes).add({ _id: "note", result: "a1" })
+    yield* db(Incidents).addAll(["a3", "a5", "a6"].map((result) => ({ _id: result, result })))
+  })
+
+onEngines(test)(
+  "[KP4] a delete cascades and clears, and passes over what a reference protects",
+  function* (cloud) {
+    yield* addReferrers(cloud)
+    assert.equal(yield* shrunkTo(cloud, 5), "a3,a5,a6,a7,a8")
+    assert.equal(yield* idsIn(cloud, "cascade"), "a3,a8")
+    assert.equal(yield* cloud.client.documents.count("clear", { result: null }), 1)
+    yield* add(cloud, "a", 9, -1)
+    assert.equal(yield* shrunkTo(cloud, 5), "a3,a5,a6,a8,a9")
+  },
+  referring
+)
+
+test(
+  "[KP4] a protected document is named in the log, and deleted once it is free",
+  function* (cloud) {
+    yield* addReferrers(cloud)
+    yield* settled(cloud)
+    assert.match(cloud.takeLog(), /keeps documents beyond its bound: "a3" .* of "refuse" refers/)
+    yield* cloud.run(bodyOf(db(Incidents).delete("a5")))
+    assert.equal(yield* shrunkTo(cloud, 4), "a3,a6,a7,a8")
+  },
+  referring
+)
+
+test(
+  "[KP4] documents that a cascade has yet to delete push out no others",
+  function* (cloud) {
+    yield* cloud.run(function* () {
+      yield* db(Monitors).addAll([{ _id: "a" }, { _id: "b" }])
+      yield* db(Latest).addAll([...resultsOf("a", [1, 2]), ...resultsOf("b", range(900).slice(3))])
+      yield* later(db(Monitors).delete("b"))
+    })
+    yield* untilSwept(cloud)
+    assert.equal(yield* settled(cloud), "a1,a2")
+  },
+  referring
+)
+
+test(
+  "[KP5] a new bound deletes nothing until all nodes have it, and an operator applies it",
+  function* (cloud) {
+    yield* add(cloud, "a", 1, 2, 3, 4)
+    yield* add(cloud, "b", 1)
+    yield* deploy(cloud, Results, cloud.nodes.slice(0, 2))
+    assert.include((yield* Effect.flip(apply(cloud))).message, "7403 has another bound")
+    yield* deploy(cloud, Results, cloud.nodes.slice(2))
+    assert.equal(yield* settled(cloud), "a1,a2,a3,a4,b1")
+    assert.include(
+      cloud.takeLog(),
+      "lacks the bound (newest 2 by at per monitor) of its definition. To add it, run: distri db keep results"
+    )
+    assert.include(yield* apply(cloud, true), { documents: 5, excess: 2 })
+    assert.equal(yield* settled(cloud), "a1,a2,a3,a4,b1")
+    yield* apply(cloud)
+    assert.equal(yield* settled(cloud), "a3,a4,b1")
+  },
+  { collections: [Unbounded], size: 3 }
+)
+
+test(
+  "[KP5] a bound can be applied in a full database",
+  function* (cloud) {
+    yield* add(cloud, "a", ...range(20))
+    for (const { port, stop } of cloud.nodes)
+      yield* Effect.andThen(
+        stop,
+        cloud.start(port, { ...bounded, databaseLimits: { maxDocuments: 9 } })
+      )
+    yield* Effect.flip(add(cloud, "b", 1))
+    yield* apply(cloud)
+    assert.equal(yield* settled(cloud), "a18,a19")
+  },
+  { collections: [Unbounded], size: 3 }
+)
+
+for (const [what, definition, left] of [
+  ["raises", perMonitor(3), "a2,a3,a4"],
+  ["removes", Unbounded, "a1,a2,a3,a4"],
+  ["regroups", resultsWith({ newest: 2, by: "at" }), "a1,a2,a3,a4"]
+] as const)
+  test(
+    `[KP6] the first node of a deploy that ${what} a bound relaxes it, and a rollback does not undo that`,
+    function* (cloud) {
+      const followers = cloud.nodes.filter((node) => node !== cloud.leader)
+      const started = yield* deploy(cloud, definition, followers.slice(0, 1))
+      yield* add(cloud, "a", 1, 2, 3, 4)
+      assert.equal(yield* settled(cloud), left)
+      yield* deploy(cloud, Results, started)
+      assert.equal(yield* settled(cloud), left)
+    },
+    { ...bounded, size: 3 }
+  )
+
+onPostgres(test)(
+  "[KP7] a restore suspends the bound, until an operator applies it again",
+  function* (cloud) {
+    const { client } = cloud
+    yield* add(cloud, "a", 1, 2)
+    const { collections } = yield* Backup.read(client.stream(TakeBackup, {}))
+    yield* add(cloud, "a", 3, 4)
+    assert.equal(yield* shrunkTo(cloud, 2), "a3,a4")
+    yield* Backup.restore(client.documents, collections, { onConflict: "keep" })
+    assert.equal(yield* Effect.delay(idsIn(cloud), "1 second"), "a1,a2,a3,a4")
+    assert.include(cloud.takeLog(), `the bound of "results" is suspended`)
+    yield* apply(cloud)
+    assert.equal(yield* shrunkTo(cloud, 2), "a3,a4")
+  },
+  bounded
+)
+
+const Renamed = Collection.make("results", {
+  document: Schema.Struct({ _id, check: Schema.String, at: Int }),
+  keep: { newest: 2, per: "check", by: "at" },
+  upgrades: [Collection.upgrade(document, ({ at, monitor }) => ({ at, check: monitor }))]
+})
+
+test(
+  "[KP5] a bound on a field that only an upgrade supplies waits for the migration",
+  function* (cloud) {
+    yield* add(cloud, "a", 1, 2, 3)
+    yield* deploy(cloud, Renamed)
+    assert.include((yield* Effect.flip(apply(cloud, true))).message, `run "distri migrate"`)
+  },
+  { collections: [Unbounded], size: 3 }
+)
