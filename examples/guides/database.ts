@@ -36,3 +36,9 @@ export const topAuthors = db(Posts).aggregate({
   sort: [["likes", -1]],
   limit: 10
 })
+
+export class Results extends Collection.make("results", {
+  document: Schema.Struct({ _id: Schema.String, monitorId: Schema.String, at: Schema.Date }),
+  keep: { newest: 100, per: "monitorId", by: "at" },
+  open: true
+}) {}

@@ -54,7 +54,7 @@ it.live.each([
     const file = join(yield* newFolder, "results.backup")
     yield* add(1, 2)
     yield* succeed(`backup ${file}`)
-    yield* succeed(`db update results r2 {"set":{"at":9}}`)
+    yield* succeed(`db update results r2 {"$set":{"at":9}}`)
     yield* add(3)
     yield* untilLeft("r2,r3")
     yield* succeed(`restore ${file} --all --drop --dry-run`)

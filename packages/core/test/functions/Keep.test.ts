@@ -5,7 +5,7 @@ import { long, onEngines, onPostgres } from "../../../harness/tags.ts"
 import { ApplyBound } from "../../src/cloud/BoundServices.ts"
 import { Backlog, groupsMax } from "../../src/cloud/pure/Backlog.ts"
 import { Backup, Collection, db, TakeBackup } from "../../src/index.ts"
-import { bodyOf, type Cloud, Look, test } from "./mutations.ts"
+import { bodyOf, type Cloud, Look, many, test } from "./mutations.ts"
 import { later, untilSwept } from "./referring.ts"
 import { range } from "./topics.ts"
 
@@ -172,6 +172,9 @@ test(
     assert.equal(yield* cloud.client.documents.count("results"), 180)
     // The insert, the delete, and the command that enables the language of mutations.
     assert.isAtMost((yield* version) - before, 3)
+    const start = yield* version
+    for (const at of range(20)) yield* Effect.delay(add(cloud, "m0", 9 + at), "50 millis")
+    assert.isBelow((yield* version) - start, 20 + 8)
   },
   bounded
 )
@@ -190,6 +193,30 @@ it("[KP3] the backlog lists only the written groups, and falls back to a survey"
   for (const key of range(groupsMax + 9)) backlog.add(key, 1)
   assert.deepEqual([backlog.size, backlog.isSurveying], [groupsMax, true])
 })
+
+long(test)(
+  "[KP8] inserts wait while the deletes are far behind, and none is refused",
+  function* ({ client }) {
+    let [at, peak] = [0, 0]
+    const add = () =>
+      ({
+        _tag: "AddDocument",
+        collection: "results",
+        document: { monitor: "a", at: ++at }
+      }) as const
+    const write = Effect.suspend(() =>
+      client.documents.execute({ _tag: "Batch", operations: range(100).map(add) })
+    )
+    const measure = Effect.map(
+      client.documents.count("results"),
+      (count) => (peak = Math.max(peak, count))
+    )
+    const writer = Effect.replicateEffect(Effect.andThen(write, Effect.delay(measure, 5)), 25)
+    yield* many(40, writer)
+    assert.isBelow(peak, 20_000)
+  },
+  bounded
+)
 
 class Monitors extends Collection.make("monitors", { document: Schema.Struct({ _id }) }) {}
 class Latest extends Collection.make("results", {

@@ -110,7 +110,7 @@ export const run = (seed: number) =>
     let [count, issue] = [0, undefined as string | undefined]
     let saved: { bytes: Uint8Array; bound: number; all: ReadonlyArray<Result> } | undefined
     const compare = (hasSettled = false) =>
-      Effect.map(results().find({ limit: 1000 }), (found) => {
+      Effect.map(results().read({}, { limit: 1000 }), ({ found }) => {
         issue ??= model.compare(
           found.map((each) => each.document),
           hasSettled
@@ -175,10 +175,15 @@ export const run = (seed: number) =>
       // Each new node relaxes the backup's bound as it starts.
       model.bound = Math.max(model.bound, ...cloud.declared)
     })
-    for (let at = 0; at < 50 && issue === undefined; at += 1) {
+    for (const step of ["write", "back up"] as const) yield* take(step)
+    for (let at = 0; at < 40 && issue === undefined; at += 1) {
       const step = steps[below(steps.length)]!
-      if (yield* take(step)) done.push(step)
-      yield* compare()
+      // Otherwise a bound would rarely be in force, and later writes would hide what a step has left.
+      const isChange = /restore|deploy all/.test(step) && below(4) > 0
+      for (const each of isChange ? ([step, "settle", "apply", "settle"] as const) : [step]) {
+        if (yield* take(each)) done.push(each)
+        yield* compare()
+      }
     }
     yield* take("settle")
     return { done, issue }

@@ -31,12 +31,14 @@ export class Backlog {
     return this.#needsSurvey || this.#survey !== undefined
   }
 
-  add(key: Value, excess: number): void {
-    if (this.#needsSurvey && this.#survey === undefined) return
+  /** Returns false if it leaves the group to a survey that has yet to begin. */
+  add(key: Value, excess: number): boolean {
+    if (this.#needsSurvey && this.#survey === undefined) return false
     const name = KeyText.of(key)
     const known = this.#groups.get(name)
     if (known === undefined && this.#groups.size >= groupsMax) this.#needsSurvey = true
     else this.#groups.set(name, { key, excess: excess + (known?.excess ?? 0) })
+    return true
   }
 
   /** Removes the groups that have waited longest, up to `room` documents, but at least one. */

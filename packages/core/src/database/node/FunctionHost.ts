@@ -25,6 +25,7 @@ import type { ChangeListener } from "./internal/replica.ts"
 import type { Growth } from "./internal/limits.ts"
 import type { Observe } from "./internal/slowQueries.ts"
 import type { Slot } from "./internal/speculation.ts"
+import type { Throttle } from "./internal/throttle.ts"
 import type { Warn } from "./internal/warnings.ts"
 import type { Reservation, TransactionHost } from "../protocol/internal/transaction/protocol.ts"
 
@@ -80,6 +81,8 @@ export interface FunctionHost {
   readonly gate: Gate
   readonly references: References
   readonly installCascadeGate?: (gate: CascadeGate) => void
+  /** @internal */
+  readonly throttle?: Throttle
   readonly censuses: Censuses
   readonly observe: Observe
   readonly warn: Warn

@@ -116,6 +116,7 @@ export class Transaction {
   #searchCount = 0
   #aborted: Exit.Exit<never> | undefined
   #hasEnded = false
+  #wasDelayed = false
 
   constructor(run: Run, draft: Draft, options: Options) {
     const { uncounted = new Map() } = draft as Partial<OwnDraft>
@@ -164,6 +165,11 @@ export class Transaction {
 
   *#authorizeAndStore(definition: Any, given: DbOperation): Effect.fn.Return<Returned, DbError> {
     let operation = yield* validate(this, definition, given)
+    const delay = definition.declaredBound && this.host.throttle?.delayOf(operation as never)
+    if (delay && !this.#wasDelayed) {
+      this.#wasDelayed = true
+      yield* delay
+    }
     const permit = this.rules && (yield* this.rules.permitFor(definition))
     if (permit) {
       const authorizing = Access.authorize(this, definition, operation, permit)

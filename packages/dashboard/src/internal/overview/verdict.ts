@@ -105,7 +105,7 @@ function* indexProblems({ nodes }: Facts) {
   if (sentences.length === 0) return
   const more = sentences.length > namedIndexesMax ? ["See the node logs for more."] : []
   yield {
-    summary: "An index or an expiry is missing.",
+    summary: "An index, an expiry or a bound is missing.",
     detail: [...sentences.slice(0, namedIndexesMax), ...more].join(" · ")
   }
 }

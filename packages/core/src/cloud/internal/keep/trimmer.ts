@@ -45,12 +45,18 @@ interface Trimmer extends Runners {
   /** By group: the documents whose delete has failed. The steps pass over them until the next retry. */
   readonly held: Map<string, { readonly key: Value; readonly ids: Set<string> }>
   retriedMs: number
+  /** The inserts that no step has made up for yet. */
+  debt: number
+  /** From a step until the end of its rest. False while the steps fail, or another node leads. */
+  isBusy: boolean
 }
 
 /** The documents of one step, of one read, and of one mutation. */
 const [stepMax, readMax, deletesMax] = [20_000, 4000, 1000]
 /** Once a step has caught up, the next one waits, so that it covers several writes. */
 const restMs = 250
+/** Beyond this debt, inserts wait. */
+const debtMax = 10_000
 const surveyPages = 20
 const retryMs = 60_000
 
@@ -58,9 +64,21 @@ const retryMs = 60_000
 export const keepTrimmed = (runners: Runners, definition: Any) => {
   const { host } = runners
   const [backlog, held, filterOf] = [new Backlog(), new Map(), makeFilterOf(definition)]
-  const trimmer: Trimmer = { ...runners, definition, filterOf, backlog, held, retriedMs: 0 }
+  const trimmer: Trimmer = {
+    ...runners,
+    definition,
+    filterOf,
+    backlog,
+    held,
+    retriedMs: 0,
+    debt: 0,
+    isBusy: false
+  }
   host.onChanges({
-    push: (_, changes) => changes.forEach((change) => note(trimmer, change)),
+    push: (_, changes) => {
+      for (const change of changes) note(trimmer, change)
+      if (trimmer.isBusy) setBusy(trimmer, true)
+    },
     reset: () => backlog.invalidate()
   })
   const wakers: Array<() => void> = []
@@ -72,18 +90,25 @@ export const keepTrimmed = (runners: Runners, definition: Any) => {
       onChange: (wake) => void wakers.push(wake),
       hasWork: () => hasWork() && inForce(host.current(), definition) !== undefined,
       step: () => Effect.ensuring(step(trimmer), Effect.sync(wakeAll)),
-      isTransient
+      isTransient,
+      ...(step === trim && { reset: () => setBusy(trimmer, false) })
     })
   // Separate tasks, because the rests of one must not delay the deletes.
   const tasks = [
-    task(() => backlog.size > 0, trim),
+    task(() => backlog.size > 0 || trimmer.isBusy, trim),
     task(() => backlog.isSurveying && backlog.size < groupsMax / 2, survey),
     task(() => held.size > 0, retry)
   ]
   return Effect.all(tasks, { concurrency: "unbounded" })
 }
 
-const note = ({ backlog, definition }: Trimmer, change: Change | Dropped) => {
+const setBusy = (trimmer: Trimmer, isBusy: boolean) => {
+  trimmer.isBusy = isBusy
+  trimmer.host.throttle?.set(trimmer.definition.collection, isBusy && trimmer.debt > debtMax)
+}
+
+const note = (trimmer: Trimmer, change: Change | Dropped) => {
+  const { backlog, definition } = trimmer
   if (change.kind === "dropped") return
   const { after, before, collection, id } = change
   if (collection === Bounds.collection && id === definition.collection) backlog.invalidate()
@@ -93,7 +118,8 @@ const note = ({ backlog, definition }: Trimmer, change: Change | Dropped) => {
     equals(valueAt(before!.document, path), valueAt(after.document, path))
   if (before !== undefined && pathsOf(bound).every(isSame)) return
   const key = valueAt(after.document, bound.per)
-  if (bound.per === undefined || isKey(key)) backlog.add(key, 1)
+  if (bound.per !== undefined && !isKey(key)) return
+  if (backlog.add(key, 1)) trimmer.debt += 1
 }
 
 /** Has every change that the backlog has noted. */
@@ -135,20 +161,33 @@ const trim = (trimmer: Trimmer) => {
   const kept = host.isExternal ? keptIn(host.current(), definition.collection) : undefined
   const fitting = kept ? Math.ceil((selectionMaxBytes * Base.size(kept)) / kept.bytes) : Infinity
   const groups = backlog.take(Math.min(stepMax, fitting))
-  return Effect.onError(trimGroups(trimmer, groups, backlog.size > 0), () =>
-    Effect.sync(() => groups.forEach(({ excess, key }) => backlog.add(key, excess)))
+  const [debt, isBehind] = [trimmer.debt, backlog.size > 0]
+  setBusy(trimmer, groups.length > 0)
+  if (groups.length === 0) return Effect.succeed({ weight: 0 })
+  return trimGroups(trimmer, groups).pipe(
+    Effect.map(({ checked, hasMore }): Stepped => {
+      const hasCaughtUp = !isBehind && !hasMore
+      trimmer.debt -= hasCaughtUp ? debt : Math.min(debt, checked)
+      const rests = hasCaughtUp && trimmer.debt <= debtMax
+      setBusy(trimmer, true)
+      // An engine passes `newest` index entries for each group.
+      const afterMs = restMs + (host.isExternal ? definition.declaredBound!.newest / 200 : 0)
+      return { afterMs: rests ? afterMs : 0, weight: 0 }
+    }),
+    Effect.onError(() =>
+      Effect.sync(() => {
+        for (const { excess, key } of groups) backlog.add(key, excess)
+        setBusy(trimmer, false)
+      })
+    )
   )
 }
 
-const trimGroups = Effect.fnUntraced(function* (
-  trimmer: Trimmer,
-  groups: ReadonlyArray<Group>,
-  isBehind: boolean
-) {
+const trimGroups = Effect.fnUntraced(function* (trimmer: Trimmer, groups: ReadonlyArray<Group>) {
   const { backlog, definition, held, host } = trimmer
   const { state } = yield* latestSource(trimmer)
   const [bound, record] = [inForce(state, definition), recordIn(state, definition.collection)]
-  if (bound === undefined) return {}
+  if (bound === undefined) return { checked: 0, hasMore: false }
   const reading = Effect.forEach(groups, (group) => readExcess(trimmer, bound.newest, group), {
     concurrency: host.isExternal ? 64 : 1
   })
@@ -173,9 +212,8 @@ const trimGroups = Effect.fnUntraced(function* (
   }
   const unfinished = groups.filter((_, at) => pages[at]!.hasMore)
   for (const { excess, key } of unfinished) backlog.add(key, Math.min(8 * excess, readMax))
-  // An engine passes `newest` index entries for each group. No weight, because deletes must keep up with the writers.
-  const afterMs = restMs + (host.isExternal ? bound.newest / 200 : 0)
-  return { afterMs: isBehind || unfinished.length > 0 ? 0 : afterMs, weight: 0 }
+  const checked = groups.reduce((sum, { excess }) => sum + Math.min(excess, readMax), 0)
+  return { checked, hasMore: unfinished.length > 0 }
 })
 
 /** Newest first, a group has the documents to keep, the new excess, those that are held, and any older excess. */

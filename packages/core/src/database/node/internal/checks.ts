@@ -1,4 +1,5 @@
 /** Lists the checks that a write passes before `propose.ts` appends it to the log. */
+import * as Clock from "effect/Clock"
 import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
 import type { Pacer } from "../../caller/internal/pacer.ts"
@@ -12,6 +13,7 @@ import type { Limits } from "./limits.ts"
 import * as Propose from "./propose.ts"
 import type { Replica } from "./replica.ts"
 import * as ScanLimit from "./scanLimit.ts"
+import * as Throttle from "./throttle.ts"
 
 export const make = Effect.fnUntraced(function* (
   replica: Replica,
@@ -23,9 +25,11 @@ export const make = Effect.fnUntraced(function* (
   const append = yield* Propose.make(replica, limits, pacer)
   const language = yield* LanguageGate.make(Propose.single(append, replica, pacer), replica)
   const cascadeGate = yield* CascadeGate.makeSlot
+  const throttle = Throttle.make(yield* Clock.Clock)
 
   // In the order in which they run.
   const checks: ReadonlyArray<Propose.Check> = [
+    throttle.check,
     FileGate.make((holds) => commit(holds), random.ulid),
     yield* EmptyListGate.make(language.enable, replica, pacer),
     language.check,
@@ -38,5 +42,5 @@ export const make = Effect.fnUntraced(function* (
     append
   )
   const commit: FunctionHost["commit"] = yield* GroupedCommits.make(replica, propose, pacer)
-  return { propose, commit, cascadeGate, enableLanguage: language.enable }
+  return { propose, commit, cascadeGate, throttle, enableLanguage: language.enable }
 })

@@ -35,6 +35,7 @@ import { refuse, reject } from "../../protocol/internal/refusals.ts"
 import type { Replica } from "./replica.ts"
 import type { Caller } from "./retryPolicy.ts"
 import { systemWriteError } from "./systemCollections.ts"
+import type { Throttle } from "./throttle.ts"
 import { withIds } from "../../caller/internal/withIds.ts"
 import * as WriteSession from "../../caller/internal/writeSession.ts"
 
@@ -52,6 +53,7 @@ export interface Writes {
   readonly commit: FunctionHost["commit"]
   readonly enableLanguage: FunctionHost["enableLanguage"]
   readonly cascadeGate: Slot
+  readonly throttle: Throttle
   /** For remote callers only. */
   readonly openSession: (id?: string, timeout?: Duration.Input) => Effect.Effect<string, WriteError>
 }

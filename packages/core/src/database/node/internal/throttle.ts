@@ -1,0 +1,47 @@
+/**
+ * Delays this node's inserts into a bounded collection while its deletes are far behind (KP8). A delete costs as much
+ * as an insert, so no share of the thread would keep up with every writer. Nothing is refused.
+ */
+import * as Clock from "effect/Clock"
+import * as Effect from "effect/Effect"
+import * as Latch from "effect/Latch"
+import type { Operation } from "@distri/store/command/Command"
+import type { Check } from "./propose.ts"
+
+/** Well below the timeout of a write. */
+const delayMaxMs = 2000
+
+export type Throttle = ReturnType<typeof make>
+
+export const make = (clock: Clock.Clock) => {
+  const latches = new Map<string, Latch.Latch>()
+  const latchOf = (operation: Operation): Latch.Latch | undefined => {
+    if (operation._tag === "Batch") return operation.operations.map(latchOf).find(Boolean)
+    const mayAdd = operation._tag === "AddDocument" || "upsert" in operation
+    return mayAdd ? latches.get(operation.collection) : undefined
+  }
+  /** Undefined unless the operation has to wait. */
+  const delayOf = (operation: Operation) => {
+    const latch = latches.size === 0 ? undefined : latchOf(operation)
+    // A handler has a clock of its own.
+    return (
+      latch &&
+      Effect.provideService(Effect.timeoutOption(latch.await, delayMaxMs), Clock.Clock, clock)
+    )
+  }
+  const check: Check = {
+    // A mutation has waited in its transaction.
+    appliesTo: ({ kind }) => latches.size > 0 && kind !== "commits",
+    run: (batch, next) => {
+      const delay = batch.proposals.map(({ command }) => delayOf(command.operation)).find(Boolean)
+      return delay ? Effect.andThen(delay, () => next(batch)) : next(batch)
+    }
+  }
+  const set = (collection: string, isBehind: boolean) => {
+    const latch = latches.get(collection)
+    if (isBehind) return void (latch ?? latches.set(collection, Latch.makeUnsafe()))
+    latches.delete(collection)
+    latch?.openUnsafe()
+  }
+  return { check, delayOf, set }
+}
