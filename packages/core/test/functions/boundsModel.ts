@@ -17,7 +17,7 @@ const document = Schema.Struct({ _id: Schema.String, group: Schema.Int, at: Sche
 type Result = typeof document.Type
 
 /** A release is its bound. Infinity stands for none, also in the model. */
-const releases = [2, 4, 7, Infinity]
+const releases = [2, 2, 4, 4, 7, 7, Infinity]
 const resultsOf = (newest: number) =>
   Collection.make("results", {
     document,
@@ -176,11 +176,13 @@ export const run = (seed: number) =>
       model.bound = Math.max(model.bound, ...cloud.declared)
     })
     for (const step of ["write", "back up"] as const) yield* take(step)
-    for (let at = 0; at < 40 && issue === undefined; at += 1) {
+    for (let at = 0; at < 30 && issue === undefined; at += 1) {
       const step = steps[below(steps.length)]!
       // Otherwise a bound would rarely be in force, and later writes would hide what a step has left.
-      const isChange = /restore|deploy all/.test(step) && below(4) > 0
-      for (const each of isChange ? ([step, "settle", "apply", "settle"] as const) : [step]) {
+      const isFollowedUp = /restore|deploy/.test(step) && below(5) > 0
+      const finish = new Set(cloud.declared).size > 1 || step === "deploy one" ? "deploy all" : "write"
+      const followUp = [finish, "write", "settle", "apply", "settle"] as const
+      for (const each of isFollowedUp ? [step, ...followUp] : [step]) {
         if (yield* take(each)) done.push(each)
         yield* compare()
       }

@@ -188,10 +188,13 @@ const trimGroups = Effect.fnUntraced(function* (trimmer: Trimmer, groups: Readon
   const { state } = yield* latestSource(trimmer)
   const [bound, record] = [inForce(state, definition), recordIn(state, definition.collection)]
   if (bound === undefined) return { checked: 0, hasMore: false }
-  const reading = Effect.forEach(groups, (group) => readExcess(trimmer, bound.newest, group), {
-    concurrency: host.isExternal ? 64 : 1
-  })
-  const pages = yield* trimmer.queries("distri/Keep", asSystem(reading))
+  const readAll = (some: ReadonlyArray<Group>) =>
+    Effect.forEach(some, (group) => readExcess(trimmer, bound.newest, group), {
+      concurrency: host.isExternal ? "unbounded" : 1
+    }).pipe(asSystem, (reading) => trimmer.queries("distri/Keep", reading))
+  // An engine's reads get slower with each write since their version, so each query is short.
+  const chunks = Arr.chunksOf(groups, host.isExternal ? 100 : groups.length)
+  const pages = (yield* Effect.forEach(chunks, readAll)).flat()
   const found = pages.flatMap(({ documents }) => documents)
   const failures = yield* Effect.forEach(
     Arr.chunksOf(found, deletesMax),
