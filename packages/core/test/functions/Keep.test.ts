@@ -1,9 +1,10 @@
 /** Collections that bound themselves. `KeepModel.test.ts` has the faults, and the command has its test in `cli`. */
 import { assert, it } from "@effect/vitest"
-import { Effect, Schedule, Schema, Stream } from "effect"
+import { Duration, Effect, Schedule, Schema, Stream } from "effect"
 import { long, onEngines, onPostgres } from "../../../harness/tags.ts"
 import { ApplyBound } from "../../src/cloud/BoundServices.ts"
 import { Backlog, groupsMax } from "../../src/cloud/pure/Backlog.ts"
+import { RawDatabase } from "../../src/database/node/RawDatabase.ts"
 import { Backup, Collection, db, TakeBackup } from "../../src/index.ts"
 import { bodyOf, type Cloud, Look, many, test } from "./mutations.ts"
 import { later, untilSwept } from "./referring.ts"
@@ -214,6 +215,22 @@ long(test)(
     const writer = Effect.replicateEffect(Effect.andThen(write, Effect.delay(measure, 5)), 25)
     yield* many(40, writer)
     assert.isBelow(peak, 20_000)
+  },
+  bounded
+)
+
+test(
+  "[KP8] a mutation's insert waits too, for at most 2 s, and its other writes do not",
+  function* (cloud) {
+    const msOf = (step: Effect.Effect<unknown, unknown, unknown>) =>
+      Effect.map(Effect.timed(cloud.run(bodyOf(step))), ([time]) => Duration.toMillis(time))
+    yield* Effect.sleep("1 second")
+    yield* cloud.run(function* () {
+      ;(yield* RawDatabase).host!.throttle!.set("results", true)
+    })
+    assert.isBelow(yield* msOf(db(Results).deleteAll({ at: 1 })), 500)
+    assert.closeTo(yield* msOf(db(Results).add({ _id: "a", monitor: "a", at: 1 })), 2000, 500)
+    assert.equal(yield* idsIn(cloud), "a")
   },
   bounded
 )

@@ -180,7 +180,8 @@ export const run = (seed: number) =>
       const step = steps[below(steps.length)]!
       // Otherwise a bound would rarely be in force, and later writes would hide what a step has left.
       const isFollowedUp = /restore|deploy/.test(step) && below(5) > 0
-      const finish = new Set(cloud.declared).size > 1 || step === "deploy one" ? "deploy all" : "write"
+      const finish =
+        new Set(cloud.declared).size > 1 || step === "deploy one" ? "deploy all" : "write"
       const followUp = [finish, "write", "settle", "apply", "settle"] as const
       for (const each of isFollowedUp ? [step, ...followUp] : [step]) {
         if (yield* take(each)) done.push(each)

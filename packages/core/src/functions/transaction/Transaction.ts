@@ -116,7 +116,6 @@ export class Transaction {
   #searchCount = 0
   #aborted: Exit.Exit<never> | undefined
   #hasEnded = false
-  #wasDelayed = false
 
   constructor(run: Run, draft: Draft, options: Options) {
     const { uncounted = new Map() } = draft as Partial<OwnDraft>
@@ -165,11 +164,9 @@ export class Transaction {
 
   *#authorizeAndStore(definition: Any, given: DbOperation): Effect.fn.Return<Returned, DbError> {
     let operation = yield* validate(this, definition, given)
-    const delay = definition.declaredBound && this.host.throttle?.delayOf(operation as never)
-    if (delay && !this.#wasDelayed) {
-      this.#wasDelayed = true
-      yield* delay
-    }
+    // A pause costs it its slot, so that its commit can be delayed. To wait here would age its snapshot.
+    if (definition.declaredBound && this.#isSerial)
+      yield* this.host.throttle?.delayOf(operation as never, 1) ?? Effect.void
     const permit = this.rules && (yield* this.rules.permitFor(definition))
     if (permit) {
       const authorizing = Access.authorize(this, definition, operation, permit)

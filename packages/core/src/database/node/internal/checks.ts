@@ -41,6 +41,10 @@ export const make = Effect.fnUntraced(function* (
     (next, check) => (batch) => (check.appliesTo(batch) ? check.run(batch, next) : next(batch)),
     append
   )
-  const commit: FunctionHost["commit"] = yield* GroupedCommits.make(replica, propose, pacer)
+  const grouped = yield* GroupedCommits.make(replica, propose, pacer)
+  const commit: FunctionHost["commit"] = (given) => {
+    const delay = throttle.delayOf(given.operation)
+    return delay ? Effect.andThen(delay, () => grouped(given)) : grouped(given)
+  }
   return { propose, commit, cascadeGate, throttle, enableLanguage: language.enable }
 })

@@ -17,20 +17,21 @@ export const make = (clock: Clock.Clock) => {
   const latches = new Map<string, Latch.Latch>()
   const latchOf = (operation: Operation): Latch.Latch | undefined => {
     if (operation._tag === "Batch") return operation.operations.map(latchOf).find(Boolean)
+    if (operation._tag === "CommitMutations")
+      return operation.mutations.map(({ batch }) => latchOf(batch)).find(Boolean)
     const mayAdd = operation._tag === "AddDocument" || "upsert" in operation
     return mayAdd ? latches.get(operation.collection) : undefined
   }
   /** Undefined unless the operation has to wait. */
-  const delayOf = (operation: Operation) => {
+  const delayOf = (operation: Operation, maxMs = delayMaxMs) => {
     const latch = latches.size === 0 ? undefined : latchOf(operation)
     // A handler has a clock of its own.
     return (
-      latch &&
-      Effect.provideService(Effect.timeoutOption(latch.await, delayMaxMs), Clock.Clock, clock)
+      latch && Effect.provideService(Effect.timeoutOption(latch.await, maxMs), Clock.Clock, clock)
     )
   }
   const check: Check = {
-    // A mutation has waited in its transaction.
+    // Commits wait before they are grouped, or the deletes would wait with them.
     appliesTo: ({ kind }) => latches.size > 0 && kind !== "commits",
     run: (batch, next) => {
       const delay = batch.proposals.map(({ command }) => delayOf(command.operation)).find(Boolean)
