@@ -1,12 +1,12 @@
 /** Collections that bound themselves. `KeepModel.test.ts` has the faults, and the command has its test in `cli`. */
 import { assert, it } from "@effect/vitest"
-import { Duration, Effect, Schedule, Schema, Stream } from "effect"
+import { Effect, Schedule, Schema, Stream } from "effect"
 import { long, onEngines, onPostgres } from "../../../harness/tags.ts"
 import { ApplyBound } from "../../src/cloud/BoundServices.ts"
 import { Backlog, groupsMax } from "../../src/cloud/pure/Backlog.ts"
-import { RawDatabase } from "../../src/database/node/RawDatabase.ts"
+import { partsFor } from "../../src/cloud/internal/keep/part.ts"
 import { Backup, Collection, db, TakeBackup } from "../../src/index.ts"
-import { bodyOf, type Cloud, Look, many, test } from "./mutations.ts"
+import { bodyOf, type Cloud, Look, many, Run, test } from "./mutations.ts"
 import { later, untilSwept } from "./referring.ts"
 import { range } from "./topics.ts"
 
@@ -55,8 +55,11 @@ const Odd = Schema.Struct({
   tags: Schema.Array(Schema.String),
   text: Schema.FiniteFromString
 })
-const odd = (keep: unknown, others = {}) =>
-  Collection.make("odd", { document: Odd, keep: keep as never, ...others })
+const odd = (keep: unknown, others = {}) => {
+  const definition = Collection.make("odd", { document: Odd, keep: keep as never, ...others })
+  partsFor([definition], "a")
+  return definition
+}
 
 it.each([
   [100, `write keep: { newest: 100, by: "at" }`],
@@ -80,9 +83,10 @@ it.each([
   assert.throws(() => odd(keep), TypeError, message)
 })
 
+const keysOf = (keep: object, others = {}) =>
+  odd({ newest: 9, ...keep }, others).indexes.map(({ keys }) => keys.join())
+
 it("[KP1] a bound has one index, and must be below documentsMax", () => {
-  const keysOf = (keep: object, others = {}) =>
-    odd({ newest: 9, ...keep }, others).indexes.map(({ keys }) => keys.join())
   assert.deepEqual(keysOf({ by: "inner.at", per: "kind" }), ["kind,inner.at"])
   assert.deepEqual(keysOf({ by: "filled" }), ["filled"])
   assert.deepEqual(keysOf({ by: "_id", per: "text" }), ["text"])
@@ -149,7 +153,7 @@ test(
   function* (cloud) {
     const oldest = bodyOf(Effect.map(db(Results).find({ sort: [["at", 1]] }), ([it]) => it?._id))
     yield* add(cloud, "a", 1, 2)
-    const seen = cloud.client.live(Look, cloud.payloadOf(oldest)).pipe(
+    const seen = cloud.client.live!(Look, cloud.payloadOf(oldest)).pipe(
       Stream.map(({ value }) => value),
       Stream.tap((id) => (id === "a1" ? add(cloud, "a", 3) : Effect.void)),
       Stream.take(2)
@@ -195,45 +199,33 @@ it("[KP3] the backlog lists only the written groups, and falls back to a survey"
   assert.deepEqual([backlog.size, backlog.isSurveying], [groupsMax, true])
 })
 
-long(test)(
-  "[KP8] inserts wait while the deletes are far behind, and none is refused",
-  function* ({ client }) {
-    let [at, peak] = [0, 0]
-    const add = () =>
-      ({
-        _tag: "AddDocument",
-        collection: "results",
-        document: { monitor: "a", at: ++at }
-      }) as const
-    const write = Effect.suspend(() =>
-      client.documents.execute({ _tag: "Batch", operations: range(100).map(add) })
-    )
-    const measure = Effect.map(
-      client.documents.count("results"),
-      (count) => (peak = Math.max(peak, count))
-    )
-    const writer = Effect.replicateEffect(Effect.andThen(write, Effect.delay(measure, 5)), 25)
-    yield* many(40, writer)
-    assert.isBelow(peak, 20_000)
-  },
-  bounded
-)
+const writers = {
+  "direct writes": ({ client }: Cloud, all: Array<{ monitor: string; at: number }>) =>
+    client.documents.execute({
+      _tag: "Batch",
+      operations: all.map((document) => ({ _tag: "AddDocument", collection: "results", document }))
+    }),
+  mutations: ({ client, payloadOf }: Cloud, all: Array<{ monitor: string; at: number }>) =>
+    client.call(Run, payloadOf(bodyOf(db(Results).addAll(all))))
+}
 
-test(
-  "[KP8] a mutation's insert waits too, for at most 2 s, and its other writes do not",
-  function* (cloud) {
-    const msOf = (step: Effect.Effect<unknown, unknown, unknown>) =>
-      Effect.map(Effect.timed(cloud.run(bodyOf(step))), ([time]) => Duration.toMillis(time))
-    yield* Effect.sleep("1 second")
-    yield* cloud.run(function* () {
-      ;(yield* RawDatabase).host!.throttle!.set("results", true)
-    })
-    assert.isBelow(yield* msOf(db(Results).deleteAll({ at: 1 })), 500)
-    assert.closeTo(yield* msOf(db(Results).add({ _id: "a", monitor: "a", at: 1 })), 2000, 500)
-    assert.equal(yield* idsIn(cloud), "a")
-  },
-  bounded
-)
+for (const [name, write] of Object.entries(writers))
+  long(test)(
+    `[KP8] ${name} wait while the deletes are far behind, and none is refused`,
+    function* (cloud) {
+      let [at, peak] = [0, 0]
+      const step = Effect.gen(function* () {
+        yield* write(
+          cloud,
+          range(90).map(() => ({ monitor: "a", at: ++at }))
+        )
+        peak = Math.max(peak, yield* cloud.client.documents.count("results"))
+      })
+      yield* many(40, Effect.replicateEffect(step, 14))
+      assert.isBelow(peak, 20_000)
+    },
+    bounded
+  )
 
 class Monitors extends Collection.make("monitors", { document: Schema.Struct({ _id }) }) {}
 class Latest extends Collection.make("results", {

@@ -71,26 +71,27 @@ const makeCloud = Effect.gen(function* () {
       })
       .pipe(Effect.provideService(Disk, disk))
   const startAll = Effect.forEach([0, 1, 2], start, { concurrency: "unbounded" })
-  const cloud = {
+  let nodes: Array<Running> = yield* startAll
+  let client = yield* startClient(ports, 3)
+  return {
     declared,
-    nodes: (yield* startAll) as Array<Running>,
-    client: yield* startClient(ports, 3),
+    nodes: () => nodes,
+    client: () => client,
     restart: Effect.fnUntraced(function* (at: number, how: "stop" | "crash") {
-      yield* cloud.nodes[at]![how]
-      cloud.nodes[at] = yield* start(at)
+      yield* nodes[at]![how]
+      nodes[at] = yield* start(at)
     }),
     /** Replaces the cloud with a new one at other addresses. */
     startFrom: Effect.fnUntraced(function* (backup: Uint8Array) {
-      for (const { crash } of cloud.nodes) yield* crash
+      for (const { crash } of nodes) yield* crash
       yield* disk.makeDirectory("/backups")
       yield* replaceFile({ disk, directory: "/backups" }, `${ports[0]}`, backup)
       options = { restore: `/backups/${ports[0]}` }
       ports = ports.map((port) => port + 10)
-      cloud.nodes = yield* startAll
-      cloud.client = yield* startClient(ports, 3)
+      nodes = yield* startAll
+      client = yield* startClient(ports, 3)
     })
   }
-  return cloud
 })
 
 export type Step = (typeof steps)[number]
@@ -106,7 +107,7 @@ export const run = (seed: number) =>
     const random = seeded(seed)
     const below = (count: number) => Math.floor(random() * count)
     const [cloud, model, done] = [yield* makeCloud, new Model(), [] as Array<Step>]
-    const results = () => cloud.client.collection(resultsOf(Infinity))
+    const results = () => cloud.client().collection(resultsOf(Infinity))
     let [count, issue] = [0, undefined as string | undefined]
     let saved: { bytes: Uint8Array; bound: number; all: ReadonlyArray<Result> } | undefined
     const compare = (hasSettled = false) =>
@@ -133,7 +134,7 @@ export const run = (seed: number) =>
       } else if (step === "settle") yield* Effect.delay(compare(true), "5 seconds")
       else if (step === "apply") {
         const request = { collection: "results", force: false, isDryRun: false }
-        const applying = cloud.client.call(ApplyBound, request)
+        const applying = cloud.client().call(ApplyBound, request)
         const isAgreed = cloud.declared.every((it) => it === cloud.declared[0] && it < Infinity)
         if (!isAgreed) {
           if (yield* Effect.isSuccess(applying)) issue ??= "a bound was applied during a deploy"
@@ -144,14 +145,14 @@ export const run = (seed: number) =>
         model.put([])
       } else if (step === "crash") yield* restart(below(3), "crash")
       else if (step === "crash the leader")
-        yield* restart(cloud.nodes.indexOf(yield* leaderOf(cloud.nodes)), "crash")
+        yield* restart(cloud.nodes().indexOf(yield* leaderOf(cloud.nodes())), "crash")
       else if (step === "deploy one" || step === "deploy all")
         for (const at of step === "deploy one" ? [below(3)] : [0, 1, 2]) {
           cloud.declared[at] = release
           yield* restart(at, "stop")
         }
       else if (step === "back up") {
-        const bytes = yield* Stream.mkUint8Array(cloud.client.stream(TakeBackup, {}))
+        const bytes = yield* Stream.mkUint8Array(cloud.client().stream(TakeBackup, {}))
         const { collections } = yield* Backup.read(Stream.make(bytes))
         const all = (yield* Stream.runCollect(collections[0]!.documents)) as Array<never>
         saved = { bytes, bound: model.bound, all }
@@ -166,7 +167,7 @@ export const run = (seed: number) =>
       } else {
         const { collections } = yield* Backup.read(Stream.make(from.bytes))
         const options = step === "restore" ? { onConflict: "keep" as const } : { drop: true }
-        yield* Backup.restore(cloud.client.documents, collections, options)
+        yield* Backup.restore(cloud.client().documents, collections, options)
         model.bound = Infinity
       }
       if (step !== "restore") model.documents.clear()
@@ -176,7 +177,8 @@ export const run = (seed: number) =>
       model.bound = Math.max(model.bound, ...cloud.declared)
     })
     for (const step of ["write", "back up"] as const) yield* take(step)
-    for (let at = 0; at < 30 && issue === undefined; at += 1) {
+    for (let at = 0; at < 30; at += 1) {
+      if (issue !== undefined) break
       const step = steps[below(steps.length)]!
       // Otherwise a bound would rarely be in force, and later writes would hide what a step has left.
       const isFollowedUp = /restore|deploy/.test(step) && below(5) > 0

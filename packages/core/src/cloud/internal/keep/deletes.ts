@@ -45,6 +45,10 @@ export const deleteUnchanged = Effect.fnUntraced(function* (
   )).flat()
 })
 
+const filterOf = (some: ReadonlyArray<Stored>) => ({
+  _id: { $in: some.map(({ document }) => document._id) }
+})
+
 const deleteAll = Effect.fnUntraced(function* (
   definition: Any,
   record: Stored,
@@ -54,9 +58,6 @@ const deleteAll = Effect.fnUntraced(function* (
   const { collection } = definition
   const refused: Array<Failure> = []
   if ((yield* get(Bounds, collection))?.rev !== record.rev) return refused
-  const filterOf = (some: ReadonlyArray<Stored>) => ({
-    _id: { $in: some.map(({ document }) => document._id) }
-  })
   const revisions = new Map(all.map(({ document, rev }) => [document._id, rev]))
   const found = yield* find(definition, { collection, filter: filterOf(all) })
   const unchanged = found.filter(({ document, rev }) => revisions.get(document._id) === rev)

@@ -8,9 +8,10 @@ import { equals, isDate, isObject } from "@distri/store/value/Compare"
 import type { Fields, Value } from "@distri/store/value/Value"
 import * as Work from "@distri/store/Work"
 import type { Any } from "../../../database/collection/Collection.ts"
-import { isIndexed, lowestAt, pathsOf } from "../../../database/collection/internal/keep.ts"
+import { isIndexed, pathsOf } from "../../../database/collection/internal/keep.ts"
 import { type Correction, noCorrection, scan, type Source } from "../../../functions/stored/scan.ts"
 import { upgradesFor } from "../../../functions/stored/upgraded.ts"
+import { lowestAt } from "./fields.ts"
 
 export const valueAt = (document: Fields, path: string | undefined): Value =>
   path

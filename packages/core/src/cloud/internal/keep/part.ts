@@ -15,6 +15,7 @@ import { ApplyBound, ListBounds } from "../../BoundServices.ts"
 import type { NodePart } from "../../NodePart.ts"
 import { ActionRefused } from "../../workflows/WorkflowServices.ts"
 import * as Agreement from "../data/agreement.ts"
+import { checkBound } from "./fields.ts"
 import { countExcess, findObstacle } from "./groups.ts"
 import { keepTrimmed } from "./trimmer.ts"
 
@@ -24,6 +25,7 @@ export const partsFor = (
 ): Array<NodePart> => {
   const bounded = [...new Set([collections ?? []].flat())].filter((each) => each?.declaredBound)
   if (bounded.length === 0) return []
+  bounded.forEach(checkBound)
   const handlers = Layer.unwrap(start(bounded, node)) as never
   return [{ services: [ListBounds, ApplyBound], collections: [], isPrivate: false, handlers }]
 }

@@ -62,11 +62,8 @@ export const make = ({ current }: Replica, { stateFor }: Reads) => {
 
   const findIn = (state: State) => {
     const { builds, collections } = state
-    const found = new Map<string, MissingIndex>()
-    for (const definition of bounded.values()) {
-      const missing = missingBound(state, definition)
-      if (missing) found.set(missing.command, missing)
-    }
+    const bounds = [...bounded.values()].flatMap((each) => missingBound(state, each) ?? [])
+    const found = new Map(bounds.map((missing) => [missing.command, missing]))
     for (const { declared, typed } of definitions.values()) {
       const collection = Tree.get(collections, declared.collection)
       // A mutation creates a missing collection whole. `create` builds one index after the other.
