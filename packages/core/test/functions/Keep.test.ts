@@ -221,7 +221,7 @@ for (const [name, write] of Object.entries(writers))
         )
         peak = Math.max(peak, yield* cloud.client.documents.count("results"))
       })
-      yield* many(40, Effect.replicateEffect(step, 14))
+      yield* many(40, Effect.replicateEffect(step, 25))
       assert.isBelow(peak, 20_000)
     },
     bounded

@@ -1,7 +1,7 @@
 /** Holds the shortcuts of updates and of reads by a unique field equal to the long way. */
 import { assert, it } from "@effect/vitest"
 import * as fc from "fast-check"
-import { storeBugs } from "../../../harness/mutants/bugs.ts"
+import { storeBugs } from "../../../harness/mutants/storeBugs.ts"
 import { withBugs } from "../../../harness/mutants/withBugs.ts"
 import * as Draft from "../../src/apply/Draft.ts"
 import * as Collections from "../../src/state/Collections.ts"
