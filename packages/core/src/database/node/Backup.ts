@@ -290,7 +290,10 @@ export const restore = Effect.fnUntraced(function* <E, E2 = never>(
 })
 
 /** Stops the collection's bound, which would delete restored documents. Returns whether it had one (KP7). @category combinators */
-export const suspendBound = <E>(target: Documents<E>, collection: string) =>
+export const suspendBound = <E>(
+  target: Documents<E>,
+  collection: string
+): Effect.Effect<boolean, WriteError | E> =>
   target.execute(liftBound(collection)).pipe(
     Effect.andThen(
       Effect.logWarning(
