@@ -1,14 +1,15 @@
 import { Client, db, ListJobs, SummarizeWork } from "@distri/core"
 import { assert } from "@effect/vitest"
-import { Effect, Latch, Schema } from "effect"
+import { Effect, Latch, Layer, Schema } from "effect"
 import { simulated } from "../../harness/simulated.ts"
 import { long } from "../../harness/tags.ts"
-import { checkpoint, Queue, transact } from "../src/index.ts"
+import { checkpoint, CronJob, Queue, transact } from "../src/index.ts"
 import { eventually } from "./cloud.ts"
 import { inJob, inWorkflow, type Work } from "./places.ts"
 import { makeCloud, Notes, written } from "./runners.ts"
 
 class Once extends Queue.make("once", Schema.String, { maxAttempts: 1 }) {}
+class Twice extends Queue.make("twice", Schema.String, { maxAttempts: 2 }) {}
 
 const ballast = { _id: "ballast", text: "x".repeat(100_000) }
 const addNote = db(Notes).add({ text: "later" })
@@ -28,30 +29,33 @@ for (const place of [inJob, inWorkflow])
     })
   )
 
-const writers: Array<[string, Work, typeof simulated, number]> = [
+const addDirectly = Client.use((it) => it.collection(Notes).add({ text: "later" }))
+
+const writers: Array<[string, Work, typeof simulated, number, typeof Once?]> = [
   ["transact", transact(() => Effect.asVoid(addNote)), simulated, 20],
-  ["the client", Client.use((it) => it.collection(Notes).add({ text: "later" })), simulated, 20],
+  ["the client", addDirectly, simulated, 20, Twice as never],
   // Longer than it waits for a database that does not answer.
   ["checkpoint", checkpoint(addNote), long(simulated), 330]
 ]
 
-for (const [name, write, test, seconds] of writers)
-  test(`[FL5] a job that writes with ${name} waits for room, says so, and uses no attempt`, () =>
+for (const [name, write, test, seconds, Jobs = Once] of writers)
+  test(`[FL5] a job that writes with ${name} waits for room, and says so`, () =>
     Effect.gen(function* () {
       const { deploy, logs, run } = yield* makeCloud({ maxBytes: 100_000 })
       const { call, collection } = yield* run(Client)
       const isFull = Latch.makeUnsafe()
-      yield* deploy(Once.consume(() => Effect.andThen(isFull.await, write)) as never)
-      for (const job of ["a", "b"]) yield* run(Once.offer(job))
+      yield* deploy(Jobs.consume(() => Effect.andThen(isFull.await, write)) as never)
+      for (const job of ["a", "b"]) yield* run(Jobs.offer(job))
       yield* collection(Notes).add(ballast)
       yield* Effect.andThen(isFull.open, Effect.sleep(seconds * 1000))
 
       const summary = Effect.map(call(SummarizeWork, undefined), ({ queues }) => queues[0]!)
       assert.isTrue((yield* summary).waitsForRoom)
-      const [job] = (yield* call(ListJobs, { queue: "once", state: "waiting" })).jobs
+      const [job] = (yield* call(ListJobs, { queue: Jobs.name.toLowerCase(), state: "waiting" }))
+        .jobs
       assert.deepInclude(job, { cause: "the database is full", waitsForRoom: true })
       assert.lengthOf(
-        logs.filter((line) => line.includes("once")),
+        logs.filter((line) => line.includes(Jobs.name.toLowerCase())),
         Math.ceil(seconds / 60)
       )
 
@@ -62,3 +66,36 @@ for (const [name, write, test, seconds] of writers)
       assert.isUndefined(after.waitsForRoom)
       assert.deepEqual(yield* run(written), ["later", "later"])
     }))
+
+simulated("[FL5] a full database does not repeat a handler beyond its attempts", () =>
+  Effect.gen(function* () {
+    const { deploy, run } = yield* makeCloud({ maxBytes: 100_000 })
+    const { call, collection } = yield* run(Client)
+    const isFull = Latch.makeUnsafe()
+    const sent: Array<string> = []
+    const send = (mail: string) =>
+      Effect.andThen(isFull.await, () => (sent.push(mail), addDirectly))
+    yield* deploy(Layer.merge(Once.consume(send), Twice.consume(send)) as never)
+    yield* run(Effect.andThen(Once.offer("once"), Twice.offer("twice")))
+    yield* collection(Notes).add(ballast)
+    yield* Effect.andThen(isFull.open, Effect.sleep("20 seconds"))
+    assert.sameMembers(sent, ["once", "twice"])
+    const { jobs } = yield* call(ListJobs, { queue: "once", state: "failed" })
+    assert.include(jobs[0]!.cause, "the database is full")
+  })
+)
+
+simulated("[FL2] cron jobs go on in a full database, and log no stack", () =>
+  Effect.gen(function* () {
+    const { deploy, logs, run } = yield* makeCloud({ maxBytes: 100_000 })
+    const notes = (yield* run(Client)).collection(Notes)
+    let runs = 0
+    const count = () => Effect.sync(() => void (runs += 1))
+    yield* deploy(CronJob.make("cleanup", "*/2 * * * * *", { zone: "UTC" }, count))
+    yield* eventually(Effect.void, () => runs > 0)
+    yield* notes.add(ballast)
+    yield* Effect.sleep("11 seconds")
+    assert.isAtLeast(runs, 6)
+    assert.isEmpty(logs.filter((line) => line.includes("Failed to schedule")))
+  })
+)

@@ -103,6 +103,3 @@ export const withCurrentJob = <A, R>(queue: PersistedQueue<A, R>): PersistedQueu
         .pipe(Effect.provideService(Taken, taken))
     })
 })
-
-/** The `cause` of a job that waits for room (FL5). It is stored, and the operator's view compares it. */
-export const noRoom = "the database is full"

@@ -9,7 +9,6 @@ import * as JsonMarks from "@distri/core/rpc/codec/jsonMarks"
 import { keepDefect } from "@distri/core/rpc/FailureSink"
 import { maskFor } from "@distri/core/unstable/cloud/internal/failures/output"
 import * as WriteHold from "@distri/core/unstable/database/node/writeHold"
-import { isDatabaseFull } from "@distri/core/unstable/rpc/databaseFull"
 import type { Operators, SingleOperation } from "@distri/store/command/Command"
 import * as Arr from "effect/Array"
 import * as Cause from "effect/Cause"
@@ -34,7 +33,8 @@ import type { Commit } from "../groupCommit.ts"
 import * as Poison from "../pure/Poison.ts"
 import { isDeliberate, retryOf, unwrapped } from "../retries.ts"
 import { monotonicMs } from "../runnerStorage.ts"
-import { type ClaimedJob, type Consumer, noRoom } from "./currentJob.ts"
+import type { ClaimedJob, Consumer } from "./currentJob.ts"
+import { lacksRoom, noRoom, StillFull } from "./fullDatabase.ts"
 import { advance } from "./jobKeys.ts"
 import { type Held, makeLeases } from "./jobLeases.ts"
 
@@ -76,6 +76,7 @@ const whyUnreadable = (cause: Cause.Cause<unknown>) => {
 
 /** The update that records how an attempt ended, unless the job is given up. An interrupted attempt does not count. */
 const outcomeUpdate = Effect.fnUntraced(function* (
+  database: Database["Service"],
   exit: Exit.Exit<unknown, unknown>,
   { decoded, job }: Held,
   options: TakeOptions
@@ -99,7 +100,7 @@ const outcomeUpdate = Effect.fnUntraced(function* (
     inc: { attempts: -1, waits: 1 },
     ...dueIn(Math.min(1000 * 2 ** waits, waitMaxMs))
   })
-  if (isDatabaseFull(exit.cause)) return waiting(noRoom)
+  if (Cause.squash(exit.cause) instanceof StillFull) return waiting(noRoom)
   const unreadable = whyUnreadable(exit.cause)
   if (unreadable !== undefined) {
     const cause = shorten(maskFor(decoded.value)(unreadable))
@@ -112,6 +113,7 @@ const outcomeUpdate = Effect.fnUntraced(function* (
   const retry = retryOf(exit.cause)
   if (attempts >= options.maxAttempts || retry === "never") return undefined
   const delay = retry ?? (yield* options.retryDelay(attempts))
+  if (lacksRoom(database, exit.cause)) return { set: { cause: noRoom, waits: 1 }, ...dueIn(delay) }
   const cause = textOfCause(unwrapped(exit.cause), decoded.value)
   return { set: { cause }, unset: ["waits"], ...dueIn(delay) }
 })
@@ -250,7 +252,8 @@ export const makeClaims = Effect.fnUntraced(function* (
   commit: Commit,
   nextPosition: () => number
 ) {
-  const { documents, host } = yield* Database
+  const database = yield* Database
+  const { documents, host } = database
   const random = yield* SecureRandom
   const writes = makeWrites(commit, host)
   const { release, remove, update } = writes
@@ -314,7 +317,7 @@ export const makeClaims = Effect.fnUntraced(function* (
     if (held.lost.isOpen()) return
     if (job.isWithdrawn === true || (failure && held.withdrawn.isOpen())) return yield* remove(job)
     if (refusalOf(job, options) !== undefined) return yield* fail(held, options)
-    const outcome = yield* outcomeUpdate(exit, held, options)
+    const outcome = yield* outcomeUpdate(database, exit, held, options)
     if (outcome === undefined) return yield* fail(held, options, failure)
     const next = !failure && job.key !== undefined ? [passOn(job.key)] : []
     yield* release(job, outcome, ...next)

@@ -6,7 +6,7 @@ import { exactJson } from "@distri/core/rpc/codec/exactJson"
 import { keepDefect } from "@distri/core/rpc/FailureSink"
 import { Witness } from "@distri/core/unstable/functions/node/Inspection"
 import * as WriteHold from "@distri/core/unstable/database/node/writeHold"
-import { isDatabaseFull, logFull } from "@distri/core/unstable/rpc/databaseFull"
+import { logFull } from "@distri/core/unstable/rpc/databaseFull"
 import * as Cause from "effect/Cause"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
@@ -26,6 +26,7 @@ import { commitFenced } from "../transact/checkpoint.ts"
 import { fenceOfJob } from "../transact/receipts.ts"
 import { Blocks } from "../transact/work.ts"
 import { type ClaimedJob, type Consumer, CurrentJob, JobLost, type TakeFor } from "./currentJob.ts"
+import { lacksRoom, mustWait, StillFull } from "./fullDatabase.ts"
 import { itemOf } from "./jobClaims.ts"
 
 interface Definition extends Pick<QueueOptions, "maxAttempts" | "retrySchedule"> {
@@ -67,6 +68,7 @@ export const startWorkers = Effect.fnUntraced(function* (
   const wasHeldSince = (ended?: number) => holds?.held.isOpen() || holds?.ended !== ended
   const attempt = (value: unknown, { attempts, id }: Omit<JobInfo, "idempotencyKey">) =>
     Effect.flatMap(CurrentJob, (job) => {
+      if (job && node && mustWait(node.database, job)) return Effect.fail(new StillFull())
       const info = { id, attempts, idempotencyKey: job?.idempotencyKey ?? id }
       const handling = attemptOf(who, () => handler(value, info), id)
       const running = job && hasLimits(policy) ? watched(definition, job, handling) : handling
@@ -111,7 +113,7 @@ const makeReport = (definition: Definition, node: Blocks["Service"] | undefined)
     if (job) job.decoded.value = value
     if (error instanceof ResultUnreadable || (job && node && (yield* wasStopped(node, job, error))))
       return yield* Effect.failCause(given)
-    if (job && isDatabaseFull(given)) return yield* waitForRoom(definition, given)
+    if (job && node && lacksRoom(node.database, given)) return yield* reportFull(definition, given)
     // A worker that is stopped does not get here. An interrupted attempt would be repeated at once, without end.
     const cause = Cause.hasInterruptsOnly(given)
       ? Cause.die(new Error(`${whoOf(definition)} has interrupted itself`))
@@ -150,10 +152,9 @@ const watched = <A, E>(
     return onEnd === undefined ? attempt : Effect.ensuring(attempt, Effect.sync(onEnd))
   })
 
-/** `jobClaims.ts` offers the job again, and does not count this attempt (FL5). */
-const waitForRoom = ({ name }: Definition, cause: Cause.Cause<unknown>) =>
+const reportFull = ({ name }: Definition, cause: Cause.Cause<unknown>) =>
   Effect.andThen(
-    logFull(`queue ${name}`, `jobs of the queue ${name} wait`),
+    logFull(`queue ${name}`, `a job of the queue ${name} cannot write`),
     Effect.failCause(cause)
   )
 

@@ -28,7 +28,7 @@ import {
 import { asText, hashOf } from "../envelopes.ts"
 import type { Controller } from "../flow/controlsView.ts"
 import { dueIn, earliestFirst, itemOf } from "../jobs/jobClaims.ts"
-import { noRoom } from "../jobs/currentJob.ts"
+import { noRoom } from "../jobs/fullDatabase.ts"
 import { cancellationOf } from "../jobs/queueStore.ts"
 import * as Tally from "../tally.ts"
 import * as Flow from "./flow.ts"
