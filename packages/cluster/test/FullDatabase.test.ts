@@ -1,4 +1,4 @@
-import { Client, db, ListJobs, SummarizeWork } from "@distri/core"
+import { Client, Collection, db, ListJobs, SummarizeWork } from "@distri/core"
 import { assert } from "@effect/vitest"
 import { Effect, Latch, Layer, Schema } from "effect"
 import { simulated } from "../../harness/simulated.ts"
@@ -97,5 +97,24 @@ simulated("[FL2] cron jobs go on in a full database, and log no stack", () =>
     yield* Effect.sleep("11 seconds")
     assert.isAtLeast(runs, 6)
     assert.isEmpty(logs.filter((line) => line.includes("Failed to schedule")))
+  })
+)
+
+simulated("[FL2] a workflow without an end leaves half of the reserve for sign-in", () =>
+  Effect.gen(function* () {
+    const { deploy, run } = yield* makeCloud({ maxBytes: 100_000 })
+    const { collection } = yield* run(Client)
+    const sessions = collection(Collection.make("auth-session", { document: Notes.document }))
+    yield* sessions.create
+    let steps = 0
+    const count = Effect.suspend(() =>
+      transact(`count ${++steps}`, () => db(Notes).count(), { success: Schema.Int })
+    )
+    const fill = collection(Notes).add({ ...ballast, text: "x".repeat(97_000) })
+    yield* deploy(inWorkflow.layer(Effect.andThen(fill, Effect.replicateEffect(count, 300))))
+    yield* run(inWorkflow.start)
+    yield* Effect.sleep("10 seconds")
+    assert.isBelow(steps, 300)
+    yield* sessions.add({ text: "a" })
   })
 )

@@ -21,13 +21,16 @@ it.each<[string, Parameters<typeof Capacity.ofNode>, Capacity.Amounts]>([
 })
 
 it("[FL9] each limit of a cloud is the lowest of its nodes", () => {
-  const outdated = { node: "old", limits: Capacity.ofNode({}, false), isOutdated: true }
+  const configured = { node: "configured", limits: fixed }
   const small = { node: "small", limits: { ...byHeap, memory: mebibyte } }
-  assert.deepEqual(Capacity.ofCloud(byHeap, [outdated, small, { node: "same", limits: byHeap }]), {
-    ...fixed,
-    memory: mebibyte,
-    setBy: { maxBytes: outdated, maxDocuments: outdated, memory: small }
-  })
+  assert.deepEqual(
+    Capacity.ofCloud(byHeap, [configured, small, { node: "same", limits: byHeap }]),
+    {
+      ...fixed,
+      memory: mebibyte,
+      setBy: { maxBytes: configured, maxDocuments: configured, memory: small }
+    }
+  )
 })
 
 const withHeap = (mebibytes: number) => {
@@ -69,5 +72,21 @@ simulated("[FL9] all nodes refuse what the smallest cannot hold, until that has 
     yield* withHeap(1024)(start(3, [1]))
     yield* Effect.sleep("5 seconds")
     yield* add
+  }).pipe(Effect.scoped, Effect.provide(Base))
+)
+
+simulated("[FL9] a small compute-only node lowers no limit, and takes those of the others", () =>
+  Effect.gen(function* () {
+    const { start } = yield* makeNetwork
+    const large = yield* withHeap(1024)(start(1, []))
+    const small = yield* withHeap(16)(start(2, [1], { voter: false }))
+    yield* Effect.sleep("5 seconds")
+    const { call, documents } = yield* startClient([1, 2], 2)
+    yield* documents.execute({ _tag: "CreateCollection", collection: "a" })
+    const document = { text: "x".repeat(30_000) }
+    const add = documents.execute({ _tag: "AddDocument", collection: "a", document })
+    yield* Effect.replicateEffect(add, 50, { discard: true })
+    for (const { node } of [large, small])
+      assert.isFalse((yield* call(Diagnosis, undefined, { node: node.address })).database!.isFull)
   }).pipe(Effect.scoped, Effect.provide(Base))
 )

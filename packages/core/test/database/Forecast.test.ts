@@ -18,7 +18,12 @@ const forecastAfter = (minutes: number, sizesAt: Sizes, maxBytes = Infinity) => 
   }
   assert.isAtMost(history.flat().length, 28)
   const used = amountsOf(Object.values(sizesAt(minutes)).reduce((sum, count) => sum + count, 0))
-  const forecast = Forecast.estimate(history, used, { maxDocuments: 1e6, maxBytes, memory: 1 })
+  const forecast = Forecast.estimate(
+    history,
+    used,
+    { maxDocuments: 1e6, maxBytes, memory: 1 },
+    (name) => name === "bounded"
+  )
   if (forecast === undefined) return "none"
   const { collection, fullInMs, isSoon, limit } = forecast
   return `${isSoon ? "soon" : "later"}: ${collection}, ${limit} in ${(fullInMs / 3_600_000).toFixed(1)} h`
@@ -47,6 +52,13 @@ it.each<[string, number, Sizes, string]>([
   ["data that is deleted every 3 minutes", hour, (at) => ({ logs: 6000 * (at % 3) }), "none"],
   ["data that moves", hour, (at) => ({ open: 500_000 - 99 * at, closed: 99 * at }), "none"],
   ["a bound that is reached", hour, (at) => ({ results: Math.min(6000 * at, 60_000) }), "none"],
+  ["a bounded collection that is filling up", hour, (at) => ({ bounded: 6000 * at }), "none"],
+  [
+    "a bounded collection with ever more groups",
+    day,
+    (at) => ({ bounded: 100 * at }),
+    "soon: bounded, maxDocuments in 142.7 h"
+  ],
   [
     "a sudden writer after a calm day",
     day + 6,

@@ -3,7 +3,7 @@
  *
  * The leader asks each node once per start of that node, and the other nodes ask the leader, so a large cloud needs no
  * further connections (LI21). A node counts if it is ready or a voter. So one that is too small to load the database
- * does not stop the writes of the others.
+ * does not stop the writes of the others. Neither does a compute-only node, which an autoscaler may add at any time.
  */
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
@@ -14,13 +14,14 @@ import * as Capacity from "../../database/node/pure/Capacity.ts"
 import { LogMember } from "../../log/LogMember.ts"
 import { ReplicatedLog } from "../../log/ReplicatedLog.ts"
 import { ConnectionPool } from "../../nodes/ConnectionPool.ts"
-import { NodeTable, type NodeView } from "../../nodes/NodeTable.ts"
+import { NodeTable } from "../../nodes/NodeTable.ts"
 import { Load } from "../../rpc/Load.ts"
 import * as Service from "../../rpc/Service.ts"
 import type { NodeId, UpdateInfo } from "../../rpc/UpdateInfo.ts"
 import { coarseSleep } from "../../sharedTimer.ts"
-import { GetMove } from "../MoveServices.ts"
+import { obeysHold } from "../MoveServices.ts"
 import { callNode } from "../NodeCall.ts"
+import { isComputeOnly } from "./computeOnly.ts"
 
 const NodeLimits = Schema.Struct({
   node: Schema.String,
@@ -41,9 +42,8 @@ export class ListLimits extends Service.make("distri/ListLimits", {
 
 export const handler = ListLimits.toLayer(() => CloudCapacity.useSync((it) => it?.known() ?? []))
 
-/** Reports omit internal services, so this checks for `GetMove`, which came in the same release. */
-const offersLimits = ({ services }: UpdateInfo) =>
-  services.some(({ name }) => name === GetMove._tag)
+/** Reports omit internal services, but holds came in the same release. An earlier node enforces only its own limits. */
+const offersLimits = obeysHold
 
 export const layer = (self: UpdateInfo, given: Capacity.Configured = {}) =>
   Layer.effect(CloudCapacity, make(self, given))
@@ -69,19 +69,14 @@ const make = Effect.fnUntraced(function* (self: UpdateInfo, given: Capacity.Conf
   const isKnown = ({ incarnation, node }: { node: string; incarnation: number }) =>
     known.get(node)?.incarnation === incarnation
 
-  const limitsOf = ({ info }: NodeView): ReadonlyArray<Capacity.OtherNode> => {
-    const { node, services } = info
-    if (services.length > 0 && !offersLimits(info))
-      return [{ node, limits: Capacity.ofNode(given, isExternal), isOutdated: true }]
-    return known.has(node) ? [known.get(node)!] : []
-  }
-
   const refresh = Effect.gen(function* () {
     const { leader, voters } = yield* status
     const views = SubscriptionRef.getUnsafe(nodes)
     const others = Array.from(views.values()).filter(
-      ({ info: { node, state }, status: liveness }) =>
-        node !== self.node && (voters.includes(node) || (liveness !== "down" && state === "ready"))
+      ({ info, status: liveness }) =>
+        info.node !== self.node &&
+        !isComputeOnly(info) &&
+        (voters.includes(info.node) || (liveness !== "down" && info.state === "ready"))
     )
     const missing = others.flatMap(({ info, status: liveness }) =>
       liveness !== "down" && offersLimits(info) && !isKnown(info) ? [info.node] : []
@@ -90,7 +85,9 @@ const make = Effect.fnUntraced(function* (self: UpdateInfo, given: Capacity.Conf
     if (leader === self.node) yield* Effect.forEach(missing, ask, { concurrency: 8 })
     else if (missing.length > 0 && leaderInfo && offersLimits(leaderInfo)) yield* ask(leader!)
     for (const node of known.keys()) if (!views.has(node as NodeId)) known.delete(node)
-    current = Capacity.ofCloud(own, others.flatMap(limitsOf))
+    const reported = others.flatMap(({ info }) => known.get(info.node) ?? [])
+    const defers = isComputeOnly(views.get(self.node)?.info ?? self) && reported.length > 0
+    current = Capacity.ofCloud(defers ? { ...own, memory: Infinity } : own, reported)
   })
   // A node that does not know its memory, as in the simulator, has the fixed limits.
   if (memory !== undefined)

@@ -107,7 +107,9 @@ export const makeAppender = (
 /** The result of a command that needs no append: the stored one of a retry, or the error of a limit. */
 type Known = Result.Result<Appended, WriteError> | undefined
 
-const isRefused = (known: Known) => known?._tag === "Failure"
+/** By a limit. The hold of a move refuses a write whatever its effect. */
+const isRefused = (known: Known) =>
+  known?._tag === "Failure" && known.failure._tag !== "Unavailable"
 
 const knownResult = (state: State, { command, grows }: Proposal, limits: Limits): Known => {
   const stored = findStoredResult(state, command.sender)

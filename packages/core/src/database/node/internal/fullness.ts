@@ -9,6 +9,7 @@ import { monotonicMs } from "../../../monotonicMs.ts"
 import { CurrentStart } from "../../../StartProgress.ts"
 import { amountsOf, type Capacity, type Limit, limitNames } from "../pure/Capacity.ts"
 import * as Forecast from "../pure/Forecast.ts"
+import { recordIn } from "./bounds.ts"
 import { type Limits, measure, type Usage, usageOf } from "./limits.ts"
 import { makeWarn } from "./warnings.ts"
 
@@ -47,7 +48,9 @@ const fullnessOf = (
     .filter(({ documents }) => documents > 0)
     .toSorted((a, b) => b[by] - a[by])
     .slice(0, largestMax)
-  const forecast = usage.isFull ? undefined : Forecast.estimate(history, used, max)
+  const forecast = usage.isFull
+    ? undefined
+    : Forecast.estimate(history, used, max, (name) => recordIn(state, name) !== undefined)
   const cure = cureOf(forecast?.isSoon ? forecast.limit : limit, limits.capacity(), isExternal)
   const resultBytes = Footprint.ofResults(state)
   return { ...usage, limit, largest, resultBytes, cure, ...(forecast && { forecast }) }
@@ -59,9 +62,7 @@ const cureOf = (limit: Limit, { setBy }: Capacity, isExternal: boolean) => {
     limit === "memory"
       ? "give each node more memory and --max-old-space-size"
       : `raise databaseLimits.${limit} on each node`
-  const more = other?.isOutdated
-    ? `upgrade ${other.node}, whose release has fixed limits`
-    : raise + (other ? ` (${other.node} has the least)` : "")
+  const more = raise + (other ? ` (${other.node} has the least)` : "")
   const move = isExternal ? "" : ', or move to PostgreSQL with "distri engine move"'
   return `Delete documents or bound their collection with the option keep, ${isExternal ? "or " : ""}${more}${move}`
 }

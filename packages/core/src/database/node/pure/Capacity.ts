@@ -42,8 +42,6 @@ export const ofNode = (given: Configured, isExternal: boolean, heapBytes = Infin
 export interface OtherNode {
   readonly node: string
   readonly limits: Amounts
-  /** It runs a release up to 0.5.0, which does not report its limits. */
-  readonly isOutdated?: boolean
 }
 
 export interface Capacity extends Amounts {

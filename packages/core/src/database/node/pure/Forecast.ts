@@ -48,9 +48,22 @@ export const record = (
   return history.map((series, at) => (isDue(at) ? [...series, sample].slice(-samplesMax) : series))
 }
 
+/** A bounded collection grows quickly until it has reached its bound, so only these series count it. */
+const boundedFromMs = 240 * minuteMs
+
 /** Undefined if the database does not grow, or has room for over a year. */
-export const estimate = (history: History, used: Amounts, max: Amounts): Forecast | undefined => {
+export const estimate = (
+  history: History,
+  used: Amounts,
+  max: Amounts,
+  isBounded: (collection: string) => boolean
+): Forecast | undefined => {
+  const withoutBounded = ({ atMs, collections }: Sample) => ({
+    atMs,
+    collections: new Map(Array.from(collections).filter(([name]) => !isBounded(name)))
+  })
   const all = history
+    .map((series, at) => (intervalsMs[at]! < boundedFromMs ? series.map(withoutBounded) : series))
     .filter(({ length }) => length >= samplesMin)
     .flatMap((series) =>
       limitNames.flatMap((limit) => extrapolate(series, limit, max[limit] - used[limit]))

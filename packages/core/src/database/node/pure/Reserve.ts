@@ -3,7 +3,7 @@
  *
  * A write that adds nothing of what the limit counts is always accepted. Sign-in, the progress of accepted work and
  * deletes that cascade in the background may exceed the limit by a reserve. New work may not, because one busy queue
- * would then use up the reserve.
+ * would then use up the reserve. Accepted work gets half of it, because one workflow may take steps without end.
  */
 import type { Collection, State } from "@distri/store/state/State"
 import * as Tree from "@distri/store/tree/Tree"
@@ -41,29 +41,41 @@ const amount = (collection: Collection | undefined, limit: Limit) =>
 
 const namesIn = ({ collections }: State) => Array.from(Tree.entries(collections), ([name]) => name)
 
-export const needOf = ({ after, before }: DryRun, limit: Limit): "nothing" | "reserve" | "room" => {
+/** `work` and `reserve` need the reserve: its first half, or any of it. */
+export type Need = "nothing" | "work" | "reserve" | "room"
+
+export const needOf = ({ after, before }: DryRun, limit: Limit): Need => {
   const growthOf = (name: string, of = limit) =>
     amount(Tree.get(after.collections, name), of) - amount(Tree.get(before.collections, name), of)
-  let [total, outsideReserve] = [0, 0]
+  let [total, outsideReserve, ofWork] = [0, 0, 0]
   for (const name of new Set([...namesIn(before), ...namesIn(after)])) {
     // The record of a cascade does not count, so that a tenant can be deleted even without a reserve (RF6).
     if (name === cascades) continue
     const growth = growthOf(name)
     const isCovered = mayAddTo(name) || (isBookkeeping(name) && growthOf(name, "maxDocuments") <= 0)
     total += growth
+    if (name.startsWith("distri--cluster-")) ofWork += growth
     outsideReserve += isCovered ? Math.min(0, growth) : growth
   }
   if (total <= 0) return "nothing"
-  return outsideReserve <= 0 || growthOf(cascades, "maxDocuments") > 0 ? "reserve" : "room"
+  if (growthOf(cascades, "maxDocuments") > 0) return "reserve"
+  if (outsideReserve > 0) return "room"
+  return ofWork > 0 ? "work" : "reserve"
 }
 
 /**
  * Whether some of the reserve is left, if `used` of `max` is taken. One large write or a lowered limit can leave the
  * database far above the limit. The reserve then lasts until the collections that use it are as large as the reserve.
  */
-export const isLeft = (state: State, limit: Limit, used: number, max: number): boolean => {
+export const isLeft = (
+  state: State,
+  limit: Limit,
+  used: number,
+  max: number,
+  need: "work" | "reserve"
+): boolean => {
   const bookkeeping = namesIn(state)
     .filter(isBookkeeping)
     .reduce((sum, name) => sum + amount(Tree.get(state.collections, name), limit), 0)
-  return Math.min(used - max, bookkeeping) < reserveRatio * max
+  return Math.min(used - max, bookkeeping) < reserveRatio * max * (need === "work" ? 0.5 : 1)
 }
