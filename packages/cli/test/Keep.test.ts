@@ -3,6 +3,7 @@
 import { Collection } from "@distri/core"
 import { assert, it } from "@effect/vitest"
 import { Effect, Schedule, Schema } from "effect"
+import { writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { newFolder } from "../../harness/newFolder.ts"
 import { startNode } from "./inProcess.ts"
@@ -39,6 +40,16 @@ it.live("[KP5] the command counts what a bound would delete, and applies it with
     yield* succeed("db keep results --yes")
     yield* untilLeft("r2,r3")
     assert.include(yield* text("db keep results"), "beyond that now: 0 of 2 documents")
+  }).pipe(Effect.scoped)
+)
+
+it.live("[KP2] an import says that the bound deletes its older documents", () =>
+  Effect.gen(function* () {
+    const { succeed } = yield* start
+    const file = join(yield* newFolder, "results.jsonl")
+    writeFileSync(file, `{"_id":"r1","at":1}\n`)
+    const { stderr } = yield* succeed(`db import results ${file}`)
+    assert.include(stderr, `"results" keeps the newest 2 by at, so older documents are deleted`)
   }).pipe(Effect.scoped)
 )
 

@@ -33,6 +33,7 @@ import { columnTypeOf, pathOf } from "./schema/fields.ts"
 import { applySchema, canPreview, fetchTypes } from "./schema/records.ts"
 import { listChecked } from "./dataPath.ts"
 import type * as EarlierRows from "./earlierRows.ts"
+import { noteBound } from "./Keep.ts"
 import * as Loading from "./loading.ts"
 import * as PartialRows from "./partialRows.ts"
 import * as Patching from "./patching.ts"
@@ -304,6 +305,7 @@ const checkOnNode = Effect.fnUntraced(function* (
   records: Records,
   { onConflict = "fail", unchecked }: WriteOptions
 ) {
+  yield* noteBound(collection)
   const checked = yield* listChecked([collection], unchecked)
   const inputs = [{ name: collection, items: records }]
   const { documents } = yield* Loading.prepare(checked, inputs, { origin: "import", onConflict })
@@ -328,6 +330,7 @@ const update = Effect.fnUntraced(function* (
   options: EarlierRows.Options & { readonly dryRun: boolean; readonly unchecked: boolean }
 ) {
   const { dryRun, unchecked } = options
+  yield* noteBound(collection)
   const checked = yield* listCheckedForUpdate(collection, unchecked)
   const target = yield* Patching.open(checked, collection)
   const prepared = yield* PartialRows.prepareUpdate(target, records, options)

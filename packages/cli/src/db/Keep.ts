@@ -8,12 +8,23 @@ import { booleanFlag, optionalArgument } from "../Flags.ts"
 import { explainErrors } from "../operator/Operator.ts"
 import { describe, formatNumber, note, notFound, plural, report, reportAll } from "../Output.ts"
 import { failCommand } from "../Program.ts"
+import { announce } from "./checks.ts"
 
 const listBounds = Effect.gen(function* () {
   const isOffered = (yield* discoverViews).some(({ info }) =>
     info.services.some(({ name }) => name === ListBounds._tag)
   )
   return isOffered ? yield* (yield* Client).call(ListBounds, undefined) : []
+})
+
+/** Before an import, whose older documents the bound would delete. A client's key may not list the bounds. */
+export const noteBound = Effect.fnUntraced(function* (collection: string) {
+  const all = yield* Effect.orElseSucceed(listBounds, () => [])
+  const { inForce } = all.find((one) => one.collection === collection) ?? {}
+  if (inForce)
+    yield* note(
+      `"${collection}" keeps the ${inForce}, so older documents are deleted, also imported ones; to stop that, run: distri db keep ${collection} --suspend`
+    )
 })
 
 export const keep = Command.make(
@@ -40,7 +51,8 @@ export const keep = Command.make(
         return yield* failCommand("give --suspend without --yes and --force")
       if (collection === undefined && (suspend || yes || force))
         return yield* failCommand(`name the collection; "distri db keep" lists the bounds`)
-      if (suspend && (yield* Backup.suspendBound(documents, collection!))) return
+      if (suspend && (yield* Backup.suspendBound(documents, collection!)))
+        return yield* announce(`suspends the bound of "${collection}"`)
       const all = yield* listBounds
       if (all.length === 0)
         return yield* (collection === undefined ? note : failCommand)(
@@ -59,7 +71,10 @@ export const keep = Command.make(
           collection,
           all.map((one) => one.collection)
         )
-      if (suspend) return yield* note(`"${collection}" has no bound in force`)
+      if (suspend)
+        return yield* status.inForce === null
+          ? note(`"${collection}" has no bound in force`)
+          : failCommand("a node of an earlier release has refused the command; repeat it")
       const request = { collection, force, isDryRun: !yes }
       const result = yield* call(ApplyBound, request, { timeout: "10 minutes" })
       const { declared, documents: total, excess } = result

@@ -1,11 +1,16 @@
 /** Collections that bound themselves. `KeepModel.test.ts` has the faults, and the command has its test in `cli`. */
 import { assert, it } from "@effect/vitest"
-import { Effect, Schedule, Schema, Stream } from "effect"
+import { Duration, Effect, Layer, Schedule, Schema, Stream, SubscriptionRef } from "effect"
+import { address } from "../../../harness/cloud.ts"
 import { long, onEngines, onPostgres } from "../../../harness/tags.ts"
 import { ApplyBound } from "../../src/cloud/BoundServices.ts"
+import { Extension } from "../../src/cloud/Extension.ts"
+import { GetMove, SetMove } from "../../src/cloud/MoveServices.ts"
+import { NodeTable } from "../../src/nodes/NodeTable.ts"
+import { NodeId, UpdateInfo } from "../../src/rpc/UpdateInfo.ts"
 import { Backlog, groupsMax } from "../../src/cloud/pure/Backlog.ts"
 import { partsFor } from "../../src/cloud/internal/keep/part.ts"
-import { Backup, Collection, db, TakeBackup } from "../../src/index.ts"
+import { Backup, Collection, Database, db, TakeBackup } from "../../src/index.ts"
 import { bodyOf, type Cloud, Look, many, Run, test } from "./mutations.ts"
 import { later, untilSwept } from "./referring.ts"
 import { range } from "./topics.ts"
@@ -149,6 +154,31 @@ long(onPostgres(test))(
 )
 
 test(
+  "[KP2] a document that is updated all the time is deleted too",
+  function* (cloud) {
+    const results = cloud.client.collection(Results)
+    yield* Effect.andThen(add(cloud, "a", 1, 2), settled(cloud))
+    const touch = results.update("a1", { inc: { touched: 1 } } as never)
+    const touching = many(4, Effect.flip(Effect.replicateEffect(touch, 300)))
+    yield* Effect.all([touching, add(cloud, "a", 3)], { concurrency: 2 })
+    assert.equal(yield* settled(cloud), "a2,a3")
+  },
+  { ...bounded, size: 3 }
+)
+
+test(
+  "[KP2] the log says when a new document is deleted because others are dated later",
+  function* (cloud) {
+    for (const at of [2098, 2099, 2100]) yield* Effect.andThen(add(cloud, "a", at), settled(cloud))
+    assert.notInclude(cloud.takeLog(), "just added")
+    yield* add(cloud, "a", 2027)
+    assert.equal(yield* settled(cloud), "a2099,a2100")
+    assert.include(cloud.takeLog(), `just added, because others have a later "at"`)
+  },
+  bounded
+)
+
+test(
   "[KP2] a live query sees the deletes",
   function* (cloud) {
     const oldest = bodyOf(Effect.map(db(Results).find({ sort: [["at", 1]] }), ([it]) => it?._id))
@@ -226,6 +256,40 @@ for (const [name, write] of Object.entries(writers))
     },
     bounded
   )
+
+/** Restarts a follower, and returns one of its services. */
+const exposed = Effect.fnUntraced(function* (cloud: Cloud, service: any) {
+  const { port, stop } = cloud.nodes.find((node) => node !== cloud.leader)!
+  let own: any
+  const expose = Layer.effectDiscard(service.useSync((it: unknown) => (own = it)))
+  yield* stop
+  yield* Effect.provideService(cloud.start(port, bounded), Extension, expose as never)
+  return own
+})
+
+long(test)(
+  "[KP8] writes through a follower wait too, and only while the deletes are behind",
+  function* (cloud) {
+    const { documents } = yield* exposed(cloud, Database)
+    let [at, peak] = [0, 0]
+    const write = Effect.suspend(() =>
+      writers["direct writes"](
+        { client: { documents } } as Cloud,
+        range(90).map(() => ({ monitor: "a", at: ++at }))
+      )
+    )
+    const step = Effect.gen(function* () {
+      yield* write
+      peak = Math.max(peak, yield* documents.count("results"))
+    })
+    yield* many(40, Effect.replicateEffect(step, 20))
+    assert.isBelow(peak, 30_000)
+    yield* settled(cloud)
+    const [duration] = yield* Effect.timed(write)
+    assert.isBelow(Duration.toMillis(duration), 500)
+  },
+  { ...bounded, size: 3 }
+)
 
 class Monitors extends Collection.make("monitors", { document: Schema.Struct({ _id }) }) {}
 class Latest extends Collection.make("results", {
@@ -324,6 +388,66 @@ test(
     assert.equal(yield* settled(cloud), "a18,a19")
   },
   { collections: [Unbounded], size: 3 }
+)
+
+test(
+  "[KP5] a full database says how to make room for the index of a bound, and then builds it",
+  function* (cloud) {
+    yield* add(cloud, "a", ...range(90))
+    const options = { ...bounded, databaseLimits: { maxBytes: 2000 } }
+    for (const { port, stop } of cloud.nodes)
+      yield* Effect.andThen(stop, cloud.start(port, options))
+    assert.include(
+      (yield* Effect.flip(apply(cloud))).message,
+      `distri db delete results --filter '{"at":{"$lt":VALUE}}'`
+    )
+    yield* cloud.client.collection(Unbounded).deleteAll({ at: { $lt: 85 } })
+    yield* apply(cloud)
+    assert.equal(yield* settled(cloud), "a88,a89")
+  },
+  { collections: [Unbounded], size: 3 }
+)
+
+test(
+  "[KP6] a bound is lifted, and cannot be applied, while a node of 0.5.0 runs",
+  function* (cloud) {
+    const table: NodeTable["Service"] = yield* exposed(cloud, NodeTable)
+    const { info } = [...SubscriptionRef.getUnsafe(table.nodes).values()][0]!
+    const services = info.services.filter(({ name }) => name !== GetMove._tag)
+    const old = { ...info, node: NodeId.make("old"), address: address(7409), services }
+    for (const seq of range(20))
+      yield* Effect.delay(table.report(new UpdateInfo({ ...old, seq: seq + 1 })), 100)
+    const request = { collection: "results", force: true, isDryRun: false }
+    const node = cloud.nodes.find((each) => each !== cloud.leader)!.node.address
+    assert.include(
+      (yield* Effect.flip(cloud.client.call(ApplyBound, request, { node }))).message,
+      "old runs a release without bounds"
+    )
+    yield* add(cloud, "a", 1, 2, 3)
+    assert.equal(yield* settled(cloud), "a1,a2,a3")
+    assert.include(cloud.takeLog(), `the bound of "results" is lifted, because old runs`)
+  },
+  { ...bounded, size: 3 }
+)
+
+test(
+  "[KP3] the deletes pause quietly during the hold of a move, and go on after it",
+  function* (cloud) {
+    const { call } = cloud.client
+    yield* add(cloud, "a", 1, 2, 3)
+    // The leader rests after this delete, so the hold comes before the next.
+    yield* shrunkTo(cloud, 2)
+    yield* add(cloud, "a", 4)
+    yield* call(SetMove, {
+      key: "hold",
+      move: { id: "id", destination: "a", title: "a", isSealed: true }
+    })
+    assert.equal(yield* settled(cloud), "a2,a3,a4")
+    assert.notInclude(cloud.takeLog(), "bound")
+    yield* call(SetMove, { key: "cancel", ifRev: (yield* call(GetMove, undefined)).held!.rev })
+    assert.equal(yield* settled(cloud), "a3,a4")
+  },
+  bounded
 )
 
 for (const [what, definition, left] of [

@@ -96,7 +96,7 @@ const makeCloud = Effect.gen(function* () {
 
 export type Step = (typeof steps)[number]
 const steps = [
-  ...(["write", "write", "write", "write", "settle", "apply", "apply"] as const),
+  ...(["write", "write", "write", "write", "move", "settle", "apply", "apply"] as const),
   ...(["crash", "crash the leader", "deploy one", "deploy all", "back up"] as const),
   ...(["restore", "restore with drop", "restore a new cloud"] as const)
 ]
@@ -131,6 +131,16 @@ export const run = (seed: number) =>
         }))
         yield* results().addAll(all)
         model.put(all)
+      } else if (step === "move") {
+        // One that the bound cannot have deleted.
+        const safe = [...model.documents.values()].filter(({ _id }) => !model.doomed.has(_id))
+        if (safe.length === 0) return false
+        const [{ _id }, set] = [
+          safe[below(safe.length)]!,
+          { group: below(3), at: count - below(9) }
+        ]
+        yield* results().update(_id, { set })
+        model.put([{ _id, ...set }])
       } else if (step === "settle") yield* Effect.delay(compare(true), "5 seconds")
       else if (step === "apply") {
         const request = { collection: "results", force: false, isDryRun: false }

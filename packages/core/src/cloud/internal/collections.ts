@@ -73,10 +73,13 @@ export const ensure = Effect.fnUntraced(function* (
   managed: ReadonlyArray<Collection.Any> = []
 ) {
   const { documents, host, missingIndexes } = yield* RawDatabase
+  const relax = (collection: Collection.Any) =>
+    host ? relaxBound(documents, host.current, collection) : Effect.void
   return yield* Effect.forEach(
     collections,
     (collection) =>
-      create(documents, collection).pipe(
+      // Also first, because an index may take long to build, while the leader deletes by the old bound.
+      Effect.andThen(relax(collection), create(documents, collection)).pipe(
         Effect.catchIf(isLanguageTooOld, (error) => createLater(documents, collection, error)),
         Effect.catchIf(
           (error) => error._tag === "DuplicateKey" && uniqueOnSupplied(collection).length > 0,
@@ -90,7 +93,7 @@ export const ensure = Effect.fnUntraced(function* (
         // From now on, also if an operator drops an index.
         Effect.flatMap(() => {
           missingIndexes?.onUse(collection)
-          return host ? relaxBound(documents, host.current, collection) : Effect.void
+          return relax(collection)
         }),
         Effect.catchDefect((defect) =>
           Effect.logError("a collection that this node declares is invalid", defect)

@@ -304,7 +304,7 @@ export const suspendBound = <E>(
     Effect.catchIf(hasNoBound, () => Effect.succeed(false))
   )
 
-/** Nodes of 0.5.0 reject the write. */
+/** Nodes of 0.5.0 reject the write, but no bound stays in force beside them (KP6). */
 const hasNoBound = Schema.is(Schema.Union([CollectionNotFound, DocumentNotFound, InvalidCommand]))
 
 /** Fails if a document to be written has a file that the cloud does not know (BK16). @category combinators */

@@ -166,7 +166,7 @@ export class Transaction {
     let operation = yield* validate(this, definition, given)
     // A pause costs it its slot, so that its commit can be delayed. To wait here would age its snapshot.
     if (definition.declaredBound && this.#isSerial)
-      yield* this.host.throttle?.delayOf(operation as never, 1) ?? Effect.void
+      yield* this.host.throttle?.delayOf(operation as never, 4) ?? Effect.void
     const permit = this.rules && (yield* this.rules.permitFor(definition))
     if (permit) {
       const authorizing = Access.authorize(this, definition, operation, permit)

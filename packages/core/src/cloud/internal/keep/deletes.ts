@@ -11,6 +11,7 @@ import { DbWrite } from "../../../functions/DbWrite.ts"
 import type * as LocalMutations from "../../../functions/node/LocalMutations.ts"
 import { asSystem } from "../../../functions/System.ts"
 import { isTransient } from "../data/rewriting.ts"
+import { hasSamePosition } from "./groups.ts"
 
 interface Failure {
   readonly document: Document
@@ -55,12 +56,14 @@ const deleteAll = Effect.fnUntraced(function* (
   all: ReadonlyArray<Stored>
 ) {
   const [{ find, get }, write] = [yield* DbRead, yield* DbWrite]
-  const { collection } = definition
+  const { collection, declaredBound } = definition
   const refused: Array<Failure> = []
   if ((yield* get(Bounds, collection))?.rev !== record.rev) return refused
-  const revisions = new Map(all.map(({ document, rev }) => [document._id, rev]))
+  const asRead = new Map(all.map(({ document }) => [document._id, document]))
   const found = yield* find(definition, { collection, filter: filterOf(all) })
-  const unchanged = found.filter(({ document, rev }) => revisions.get(document._id) === rev)
+  const unchanged = found.filter(({ document }) =>
+    hasSamePosition(declaredBound!, document, asRead.get(document._id)!)
+  )
   if (unchanged.length === 0) return refused
   const oneByOne = Effect.forEach(unchanged, ({ document }) =>
     write(definition, { _tag: "DeleteDocument", collection, id: document._id }).pipe(

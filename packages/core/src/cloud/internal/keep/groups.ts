@@ -8,7 +8,7 @@ import { equals, isDate, isObject } from "@distri/store/value/Compare"
 import type { Fields, Value } from "@distri/store/value/Value"
 import * as Work from "@distri/store/Work"
 import type { Any } from "../../../database/collection/Collection.ts"
-import { isIndexed, pathsOf } from "../../../database/collection/internal/keep.ts"
+import { type Bound, isIndexed, pathsOf } from "../../../database/collection/internal/keep.ts"
 import { type Correction, noCorrection, scan, type Source } from "../../../functions/stored/scan.ts"
 import { upgradesFor } from "../../../functions/stored/upgraded.ts"
 import { lowestAt } from "./fields.ts"
@@ -20,6 +20,10 @@ export const valueAt = (document: Fields, path: string | undefined): Value =>
       (at, name) => (isObject(at) && at[name] !== undefined ? at[name] : null),
       document
     ) ?? null
+
+/** Whether two revisions of a document have the same group, and the same place in it. */
+export const hasSamePosition = (bound: Bound, one: Fields, other: Fields): boolean =>
+  pathsOf(bound).every((path) => equals(valueAt(one, path), valueAt(other, path)))
 
 /** A document with any other value at `per` is invalid, and belongs to no group. */
 export const isKey = (value: Value): boolean =>
@@ -40,7 +44,7 @@ export const findObstacle = Effect.fnUntraced(function* (source: Source, definit
   ]
   const paths = pathsOf(bound)
   if (stored !== undefined && !isIndexed(bound, stored.indexes))
-    return `its index on ${paths.join(", ")} is missing; "distri db index" lists the builds`
+    return `its index on ${paths.join(", ")} is missing; run "distri db keep ${definition.collection}" to build it`
   if (yield* upgradesFor(source, definition, { filter: {}, paths }))
     return `documents may get their ${paths.join(" or ")} only from an upgrade or a default; run "distri migrate"`
   return undefined

@@ -4,7 +4,10 @@ import * as Layer from "effect/Layer"
 import * as Base from "@distri/store/state/Base"
 import * as Tree from "@distri/store/tree/Tree"
 import type { Any } from "../../../database/collection/Collection.ts"
+import { isIndexed } from "../../../database/collection/internal/keep.ts"
 import * as Bounds from "../../../database/node/internal/bounds.ts"
+import { noRoom } from "../../../database/node/internal/buildSteps.ts"
+import { createDeclared } from "../../../database/node/internal/createDeclared.ts"
 import * as Host from "../../../functions/Host.ts"
 import * as LocalMutations from "../../../functions/node/LocalMutations.ts"
 import * as LocalQueries from "../../../functions/node/LocalQueries.ts"
@@ -17,6 +20,7 @@ import { ActionRefused } from "../../workflows/WorkflowServices.ts"
 import * as Agreement from "../data/agreement.ts"
 import { checkBound } from "./fields.ts"
 import { countExcess, findObstacle } from "./groups.ts"
+import { findOlderNode, liftBesideOlderNodes } from "./olderNodes.ts"
 import { keepTrimmed } from "./trimmer.ts"
 
 export const partsFor = (
@@ -38,6 +42,7 @@ const start = Effect.fnUntraced(function* (bounded: ReadonlyArray<Any>, node: st
   const runners = { host, mutations: yield* LocalMutations.make, queries: yield* LocalQueries.make }
   for (const definition of bounded)
     yield* Effect.forkScoped(guard(keepTrimmed(runners, definition)))
+  yield* Effect.forkScoped(liftBesideOlderNodes(host, bounded))
   const findDissent = yield* Agreement.make(node, {
     noun: "bound",
     agrees: (call, definition) =>
@@ -68,6 +73,18 @@ const start = Effect.fnUntraced(function* (bounded: ReadonlyArray<Any>, node: st
   )
 })
 
+/** A node builds it at its start, unless the database has no room for it. */
+const buildIndex = Effect.fnUntraced(function* (host: Host.Host, definition: Any) {
+  const { collection, declaredBound: bound } = definition
+  const stored = Tree.get((yield* host.latest).collections, collection)
+  if (stored === undefined || isIndexed(bound!, stored.indexes)) return
+  yield* Effect.mapError(createDeclared(host.documents, definition), (error) =>
+    error._tag === "DatabaseFull" || error.message.includes(noRoom)
+      ? `the bound of "${collection}" needs an index, for which the database has no room. Delete some old documents first, and then repeat this command: distri db delete ${collection} --filter '{"${bound!.by}":{"$lt":VALUE}}'`
+      : `the bound of "${collection}" needs an index, which cannot be built: ${error.message}`
+  )
+})
+
 const apply = Effect.fnUntraced(function* (
   host: Host.Host,
   findDissent: Agreement.FindDissent,
@@ -78,11 +95,15 @@ const apply = Effect.fnUntraced(function* (
     return yield* Effect.fail(
       `${host.node} declares no bound for "${collection}"; finish the deploy first`
     )
+  const older = yield* findOlderNode
+  if (older !== undefined)
+    return yield* Effect.fail(`${older} runs a release without bounds; finish the upgrade first`)
   const dissent = force ? [] : yield* findDissent(definition)
   if (dissent.length > 0)
     return yield* Effect.fail(
       `the bound of "${collection}" is not applied, because ${dissent.join(", ")}; finish the deploy first, or use --force`
     )
+  yield* buildIndex(host, definition)
   const source = sourceOf(host, yield* host.latest)
   const obstacle = yield* findObstacle(source, definition)
   if (obstacle !== undefined)

@@ -5,7 +5,8 @@
  * references and files count as for any delete of `db`.
  *
  * **Gotcha**: a mutation validates the stored bound and the documents that it deletes, but not the newer ones. Otherwise
- * it would conflict with every insert. So a document is deleted if it was beyond the bound, and has not changed since.
+ * it would conflict with every insert. So a document is deleted if it was beyond the bound, and has the same `by` and
+ * `per` as then.
  */
 import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"
@@ -13,12 +14,11 @@ import { selectionMaxBytes } from "@distri/store/command/Limits"
 import * as Base from "@distri/store/state/Base"
 import * as KeyText from "@distri/store/state/KeyText"
 import type { Stored } from "@distri/store/state/State"
-import { equals } from "@distri/store/value/Compare"
 import type { Fields, Value } from "@distri/store/value/Value"
 import type { Change, Dropped } from "@distri/store/watch/Change"
 import type { Any } from "../../../database/collection/Collection.ts"
-import { pathsOf } from "../../../database/collection/internal/keep.ts"
 import { Bounds, inForce, recordIn } from "../../../database/node/internal/bounds.ts"
+import * as WriteHold from "../../../database/node/writeHold.ts"
 import { DbRead } from "../../../functions/DbRead.ts"
 import type { Host } from "../../../functions/Host.ts"
 import type * as LocalMutations from "../../../functions/node/LocalMutations.ts"
@@ -29,8 +29,16 @@ import { asSystem } from "../../../functions/System.ts"
 import { leaderTask, type Stepped } from "../../../log/leaderTask.ts"
 import { Backlog, type Group, groupsMax } from "../../pure/Backlog.ts"
 import { isTransient } from "../data/rewriting.ts"
+import * as Backpressure from "./backpressure.ts"
 import { deleteUnchanged } from "./deletes.ts"
-import { findObstacle, isKey, makeFilterOf, nextGroups, valueAt } from "./groups.ts"
+import {
+  findObstacle,
+  hasSamePosition,
+  isKey,
+  makeFilterOf,
+  nextGroups,
+  valueAt
+} from "./groups.ts"
 
 export interface Runners {
   readonly host: Host
@@ -42,6 +50,7 @@ interface Trimmer extends Runners {
   readonly definition: Any
   readonly filterOf: (key: Value) => Fields
   readonly backlog: Backlog
+  readonly backpressure: Backpressure.Backpressure
   /** By group: the documents whose delete has failed. The steps pass over them until the next retry. */
   readonly held: Map<string, { readonly key: Value; readonly ids: Set<string> }>
   retriedMs: number
@@ -49,6 +58,7 @@ interface Trimmer extends Runners {
   debt: number
   /** From a step until the end of its rest. False while the steps fail, or another node leads. */
   isBusy: boolean
+  lastInserted?: string
 }
 
 /** The documents of one step, of one read, and of one mutation. */
@@ -69,6 +79,7 @@ export const keepTrimmed = (runners: Runners, definition: Any) => {
     definition,
     filterOf,
     backlog,
+    backpressure: Backpressure.make(host, definition),
     held,
     retriedMs: 0,
     debt: 0,
@@ -88,7 +99,8 @@ export const keepTrimmed = (runners: Runners, definition: Any) => {
     leaderTask({
       name: `the bound of "${definition.collection}"`,
       onChange: (wake) => void wakers.push(wake),
-      hasWork: () => hasWork() && inForce(host.current(), definition) !== undefined,
+      hasWork: () =>
+        hasWork() && inForce(host.current(), definition) !== undefined && !WriteHold.isHeld(host),
       step: () => Effect.ensuring(step(trimmer), Effect.sync(wakeAll)),
       isTransient,
       ...(step === trim && { reset: () => setBusy(trimmer, false) })
@@ -97,14 +109,15 @@ export const keepTrimmed = (runners: Runners, definition: Any) => {
   const tasks = [
     task(() => backlog.size > 0 || trimmer.isBusy, trim),
     task(() => backlog.isSurveying && backlog.size < groupsMax / 2, survey),
-    task(() => held.size > 0, retry)
+    task(() => held.size > 0, retry),
+    trimmer.backpressure.publish
   ]
   return Effect.all(tasks, { concurrency: "unbounded" })
 }
 
 const setBusy = (trimmer: Trimmer, isBusy: boolean) => {
   trimmer.isBusy = isBusy
-  trimmer.host.throttle?.set(trimmer.definition.collection, isBusy && trimmer.debt > debtMax)
+  trimmer.backpressure.set(isBusy && trimmer.debt > debtMax)
 }
 
 const note = (trimmer: Trimmer, change: Change | Dropped) => {
@@ -114,9 +127,8 @@ const note = (trimmer: Trimmer, change: Change | Dropped) => {
   if (collection === Bounds.collection && id === definition.collection) backlog.invalidate()
   if (collection !== definition.collection || after === undefined) return
   const bound = definition.declaredBound!
-  const isSame = (path: string) =>
-    equals(valueAt(before!.document, path), valueAt(after.document, path))
-  if (before !== undefined && pathsOf(bound).every(isSame)) return
+  if (before === undefined) trimmer.lastInserted = id
+  else if (hasSamePosition(bound, before.document, after.document)) return
   const key = valueAt(after.document, bound.per)
   if (bound.per !== undefined && !isKey(key)) return
   if (backlog.add(key, 1)) trimmer.debt += 1
@@ -184,7 +196,7 @@ const trim = (trimmer: Trimmer) => {
 }
 
 const trimGroups = Effect.fnUntraced(function* (trimmer: Trimmer, groups: ReadonlyArray<Group>) {
-  const { backlog, definition, held, host } = trimmer
+  const { backlog, definition, held, host, lastInserted } = trimmer
   const { state } = yield* latestSource(trimmer)
   const [bound, record] = [inForce(state, definition), recordIn(state, definition.collection)]
   if (bound === undefined) return { checked: 0, hasMore: false }
@@ -196,6 +208,8 @@ const trimGroups = Effect.fnUntraced(function* (trimmer: Trimmer, groups: Readon
   const chunks = Arr.chunksOf(groups, host.isExternal ? 100 : groups.length)
   const pages = (yield* Effect.forEach(chunks, readAll)).flat()
   const found = pages.flatMap(({ documents }) => documents)
+  if (found.some(({ document }) => document._id === lastInserted))
+    host.warn("keep inserts", definition.collection, () => deletesInserts(definition))
   const failures = yield* Effect.forEach(
     Arr.chunksOf(found, deletesMax),
     (chunk) => deleteUnchanged(trimmer.mutations, definition, record!, chunk),
@@ -218,6 +232,10 @@ const trimGroups = Effect.fnUntraced(function* (trimmer: Trimmer, groups: Readon
   const checked = groups.reduce((sum, { excess }) => sum + Math.min(excess, readMax), 0)
   return { checked, hasMore: unfinished.length > 0 }
 })
+
+/** Values from a wrong clock, or in another unit, would otherwise push out every later document in silence. */
+const deletesInserts = ({ collection, declaredBound }: Any) =>
+  `the bound of "${collection}" deletes documents that were just added, because others have a later "${declaredBound!.by}". If those values are wrong, correct them. To stop the deletes, run: distri db keep ${collection} --suspend`
 
 /** Newest first, a group has the documents to keep, the new excess, those that are held, and any older excess. */
 const readExcess = Effect.fnUntraced(function* (

@@ -29,7 +29,7 @@ const utilizationMax = 0.98
 const roomWaitMs = 5000
 const roomCheckMs = 250
 
-const noRoom =
+export const noRoom =
   "the database has no room for the new index; delete documents, raise databaseLimits, or give each node more memory, and run it again"
 
 /** Forks the task into the scope. */
