@@ -1,7 +1,7 @@
 /** The hashing of passwords under a crowd: its turns, its limits, its nodes and its threads. */
 import * as OwnClient from "@distri/core/client/OwnClient"
 import { Load } from "@distri/core/rpc/Load"
-import { assert } from "@effect/vitest"
+import { assert, vi } from "@effect/vitest"
 import * as Stock from "better-auth/crypto"
 import { Clock, Effect, Fiber, Layer, Option } from "effect"
 import { scryptSync } from "node:crypto"
@@ -138,7 +138,10 @@ live("[FL2] in a full database, a user signs in and out, but nobody signs up", f
   assert.equal((yield* Effect.flip(Effect.forever(add)))._tag, "DatabaseFull")
   const { login } = yield* signIn("ada")
   assert.equal(yield* who(login), "ada@example.com")
+  const printed = vi.spyOn(console, "error")
   assert.match(JSON.stringify((yield* signUp("bob")).json), /the database is full/)
+  assert.isEmpty(printed.mock.calls)
+  printed.mockRestore()
   assert.equal((yield* auth("/sign-out", {}, login)).status, 200)
   assert.notMatch(logs.join("\n"), /\n\s+at /)
 })

@@ -83,7 +83,7 @@ export const describeHealth = (
   all: ReadonlyArray<NodeStatus>,
   engine: Engine,
   views: SingleNode.Views = [],
-  heldFor?: string
+  obstacle?: string
 ): string => {
   const replied = all.filter(hasReplied)
   const leader = Stats.leaderOf(replied)
@@ -101,20 +101,25 @@ export const describeHealth = (
         : leader.survives === 0
           ? `Writes work, but stop if one ${voterNoun} fails.`
           : `Writes work, and ${plural(leader.survives, voterNoun)} may fail.`
-  const verdict = heldFor === undefined ? engine : describeHold(heldFor)
   // The nodes stop reporting one that has been down for a while.
   const unlisted = leader?.voters.filter((voter) => !all.some(({ node }) => node === voter)) ?? []
   return [
     ...all.flatMap((one) => (hasReplied(one) ? [] : [`${one.node}: ${one.error}`])),
     ...unlisted.map((voter) => `${voter}: no node reports this voter`),
-    verdict === undefined ? writes : `${verdict.summary} ${verdict.detail}`
+    obstacle ?? (engine === undefined ? writes : `${engine.summary} ${engine.detail}`)
   ].join("\n")
 }
 
-/** The destination of the move that holds the writes, if any. */
-const fetchHeldFor = Effect.fnUntraced(function* (all: ReadonlyArray<NodeStatus>) {
+/** Says why the leader refuses writes, if a move holds them or the database is full. */
+const fetchObstacle = Effect.fnUntraced(function* (all: ReadonlyArray<NodeStatus>) {
   const leader = Stats.leaderOf(all.filter(hasReplied))
-  return leader && (yield* fetchFrom(DashboardStats)(leader))?.heldFor
+  if (leader === undefined) return undefined
+  const heldFor = (yield* fetchFrom(DashboardStats)(leader))?.heldFor
+  if (heldFor !== undefined) return Object.values(describeHold(heldFor)).join(" ")
+  const isFull = leader.survives >= 0 && (yield* fetchFrom(Diagnosis)(leader))?.database?.isFull
+  return isFull
+    ? 'The database is full, so writes that add data fail; see "distri stats".'
+    : undefined
 })
 
 export const nodes = Command.make(
@@ -140,7 +145,7 @@ export const nodes = Command.make(
     if (yield* JsonFlag) return
     const engine = summarize(servers)
     if (engine !== undefined) yield* print(`\n${escapeControls(describeServers(engine.servers))}`)
-    const health = describeHealth(all, engine, yield* currentViews, yield* fetchHeldFor(all))
+    const health = describeHealth(all, engine, yield* currentViews, yield* fetchObstacle(all))
     yield* print(`\n${escapeControls(health)}`)
     const storages = yield* Effect.forEach(all.filter(hasReplied), fetchStorage, {
       concurrency: 16
@@ -252,7 +257,7 @@ export const screen = (
   all: ReadonlyArray<NodeStatus>,
   engine?: Engine,
   views?: SingleNode.Views,
-  heldFor?: string
+  obstacle?: string
 ): string => {
   const replied = all.filter(hasReplied)
   const newestVersion = Math.max(...replied.map(({ version }) => version))
@@ -287,7 +292,7 @@ export const screen = (
     TOTAL: ({ total }) => total,
     "WORST P99": ({ p99Ms }) => `${p99Ms.toFixed(1)} ms`
   })
-  return `${describeHealth(all, engine, views, heldFor)}\n\n${nodeTable}\n\n${serviceTable}\n`
+  return `${describeHealth(all, engine, views, obstacle)}\n\n${nodeTable}\n\n${serviceTable}\n`
 }
 
 const clearScreen = "\u001B[H\u001B[J"
@@ -308,7 +313,7 @@ export const top = Command.make(
       if (sample > 0) yield* Effect.sleep(interval)
       const all = yield* currentStats
       const engine = summarize(yield* fetchServers(all))
-      const text = screen(before, all, engine, yield* currentViews, yield* fetchHeldFor(all))
+      const text = screen(before, all, engine, yield* currentViews, yield* fetchObstacle(all))
       const linesThatFit = text
         .split("\n", (stdout.rows || rowsIfUnknown) - 1)
         .map((line) => line.slice(0, stdout.columns || undefined))

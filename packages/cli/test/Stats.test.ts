@@ -96,3 +96,12 @@ it("[OB17] tells each change of the leader once, as the former leader does", () 
     "    15s ago       c leads in term 4: b handed over, because of its disk"
   ])
 })
+
+it.live("[FL7] the list of nodes says that a full database refuses writes", () =>
+  Effect.gen(function* () {
+    const node = yield* startNode({ databaseLimits: { maxDocuments: 1 } })
+    assert.include(yield* node.text("nodes"), "Writes work")
+    yield* node.succeed("db add notes {}")
+    assert.include(yield* node.text("nodes"), "The database is full, so writes that add data fail")
+  }).pipe(Effect.scoped)
+)

@@ -1,11 +1,11 @@
 import { Client, Collection, db, ListJobs, SummarizeWork } from "@distri/core"
 import { assert } from "@effect/vitest"
-import { Effect, Latch, Layer, Schema } from "effect"
+import { Duration, Effect, Latch, Layer, Schema } from "effect"
 import { simulated } from "../../harness/simulated.ts"
 import { long } from "../../harness/tags.ts"
 import { checkpoint, CronJob, Queue, transact } from "../src/index.ts"
 import { eventually } from "./cloud.ts"
-import { inJob, inWorkflow, type Work } from "./places.ts"
+import { inCronRun, inJob, inWorkflow, type Work } from "./places.ts"
 import { makeCloud, Notes, written } from "./runners.ts"
 
 class Once extends Queue.make("once", Schema.String, { maxAttempts: 1 }) {}
@@ -116,5 +116,19 @@ simulated("[FL2] a workflow without an end leaves half of the reserve for sign-i
     yield* Effect.sleep("10 seconds")
     assert.isBelow(steps, 300)
     yield* sessions.add({ text: "a" })
+  })
+)
+
+simulated("[FL5] a cron run that waits for room does not delay a stop, and runs again", () =>
+  Effect.gen(function* () {
+    const { deploy, run } = yield* makeCloud({ maxBytes: 100_000 })
+    const notes = (yield* run(Client)).collection(Notes)
+    const program = inCronRun.layer(transact(() => Effect.asVoid(addNote)))
+    yield* deploy(program)
+    yield* Effect.andThen(notes.add(ballast), Effect.sleep("5 seconds"))
+    const [duration] = yield* Effect.timed(deploy(program))
+    assert.isBelow(Duration.toSeconds(duration), 5)
+    yield* notes.delete("ballast")
+    yield* run(eventually(written, (texts) => texts.join() === "later"))
   })
 )

@@ -22,6 +22,9 @@ export const forBetterAuth = (error: any): unknown => {
       return refusal(fieldIn(error.path), `cannot be searched for: ${error.issue}`)
     case "DocumentTooLarge":
       return new APIError("BAD_REQUEST", { code: "VALIDATION_ERROR", message: error.message })
+    case "DatabaseFull":
+      // better-auth prints any other error to the console.
+      return Object.assign(new APIError("SERVICE_UNAVAILABLE"), { cause: error })
     default:
       return error
   }

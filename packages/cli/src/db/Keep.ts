@@ -77,17 +77,21 @@ export const keep = Command.make(
           : failCommand("a node of an earlier release has refused the command; repeat it")
       const request = { collection, force, isDryRun: !yes }
       const result = yield* call(ApplyBound, request, { timeout: "10 minutes" })
-      const { declared, documents: total, excess } = result
+      const { declared, documents: total, excess, referrers } = result
       if (excess === undefined)
         return yield* report(
           result,
           `"${collection}" now keeps the ${declared}; the leader deletes the rest in the background`
         )
       const counted = `${formatNumber(excess)} of ${plural(total, "document")}`
+      const andReferrers =
+        referrers.length === 0
+          ? ""
+          : `, and delete or change what refers to them in ${referrers.join(", ")}`
       yield* status.inForce === declared
         ? report(result, `"${collection}" keeps the ${declared}; beyond that now: ${counted}`)
         : failCommand(
-            `keeping the ${declared} would delete ${counted} of "${collection}"; confirm with --yes`
+            `keeping the ${declared} would delete ${counted} of "${collection}"${andReferrers}; confirm with --yes`
           )
     },
     (command) => explainErrors(command)

@@ -20,7 +20,7 @@ export class ListBounds extends Service.make("distri/ListBounds", {
 }) {}
 
 /**
- * Counts the documents beyond the declared bound, or else puts that bound into force. Both are refused while a node
+ * Counts the documents beyond the declared bound, or else puts that bound into force. That is refused while a node
  * declares another bound, unless `force` is set.
  */
 export class ApplyBound extends Service.make("distri/ApplyBound", {
@@ -34,6 +34,8 @@ export class ApplyBound extends Service.make("distri/ApplyBound", {
   success: Schema.Struct({
     declared: Schema.String,
     documents: Schema.Natural,
+    /** The collections in which these deletes cascade, or clear references. */
+    referrers: Schema.Array(Schema.String),
     /** Only a dry run counts them. */
     excess: Schema.optionalKey(Schema.Natural)
   }),

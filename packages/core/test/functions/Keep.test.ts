@@ -1,52 +1,29 @@
 /** Collections that bound themselves. `KeepModel.test.ts` has the faults, and the command has its test in `cli`. */
 import { assert, it } from "@effect/vitest"
-import { Duration, Effect, Layer, Schedule, Schema, Stream, SubscriptionRef } from "effect"
-import { address } from "../../../harness/cloud.ts"
+import { Duration, Effect, Schedule, Schema, Stream } from "effect"
 import { long, onEngines, onPostgres } from "../../../harness/tags.ts"
-import { ApplyBound } from "../../src/cloud/BoundServices.ts"
-import { Extension } from "../../src/cloud/Extension.ts"
-import { GetMove, SetMove } from "../../src/cloud/MoveServices.ts"
-import { NodeTable } from "../../src/nodes/NodeTable.ts"
-import { NodeId, UpdateInfo } from "../../src/rpc/UpdateInfo.ts"
 import { Backlog, groupsMax } from "../../src/cloud/pure/Backlog.ts"
 import { partsFor } from "../../src/cloud/internal/keep/part.ts"
-import { Backup, Collection, Database, db, TakeBackup } from "../../src/index.ts"
+import { Collection, Database, db } from "../../src/index.ts"
 import { bodyOf, type Cloud, Look, many, Run, test } from "./mutations.ts"
 import { later, untilSwept } from "./referring.ts"
 import { range } from "./topics.ts"
-
-const { Int, String: _id } = Schema
-const document = Schema.Struct({ _id, monitor: Schema.String, at: Int })
-const resultsWith = (keep?: { newest: number; by: "at" | "_id"; per?: "monitor" }) =>
-  Collection.make("results", { document, ...(keep && { keep }) })
-const perMonitor = (newest: number) => resultsWith({ newest, per: "monitor", by: "at" })
-const [Unbounded, Results] = [resultsWith(), perMonitor(2)]
-const bounded = { collections: [Results] }
-
-const resultsOf = (monitor: string, times: ReadonlyArray<number>) =>
-  times.map((at) => ({ _id: `${monitor}${at}`, monitor, at }))
-const add = ({ client }: Cloud, monitor: string, ...times: ReadonlyArray<number>) =>
-  client.collection(Unbounded).addAll(resultsOf(monitor, times))
-
-const idsIn = ({ client }: Cloud, collection = "results") =>
-  Effect.map(client.documents.distinct(collection, "_id"), (ids) => ids.join())
-
-/** Waits until the collection has shrunk to `count`, and returns its ids. */
-const shrunkTo = (cloud: Cloud, count: number, collection = "results") =>
-  Effect.repeat(cloud.client.documents.count(collection), {
-    until: (now) => now <= count,
-    schedule: Schedule.spaced("50 millis")
-  }).pipe(Effect.andThen(idsIn(cloud, collection)))
-
-const settled = (cloud: Cloud) => Effect.delay(idsIn(cloud), "5 seconds")
-
-const apply = ({ client }: Cloud, isDryRun = false) =>
-  client.call(ApplyBound, { collection: "results", force: false, isDryRun })
-
-const deploy = (cloud: Cloud, definition: Collection.Any, nodes = cloud.nodes) =>
-  Effect.forEach(nodes, ({ port, stop }) =>
-    Effect.andThen(stop, cloud.start(port, { collections: [definition] }))
-  )
+import {
+  Int,
+  _id,
+  document,
+  resultsWith,
+  Unbounded,
+  Results,
+  bounded,
+  resultsOf,
+  add,
+  idsIn,
+  shrunkTo,
+  settled,
+  apply,
+  exposed
+} from "./bounded.ts"
 
 const Odd = Schema.Struct({
   _id,
@@ -77,7 +54,8 @@ it.each([
   [{ newest: 9, by: "at", per: ["kind"] }, "must be a string"],
   [{ newest: 9, by: "at", per: "at" }, "other than by and _id"],
   [{ newest: 9, by: "at", per: "_id" }, "other than by and _id"],
-  ...["ta", "maybe", "nullable", "tags", "tags.0", "inner", "loose.at"].flatMap((path) =>
+  [{ newest: 9, by: "ta" }, `has no field "ta"; it has _id, at, kind`],
+  ...["maybe", "nullable", "tags", "tags.0", "inner", "loose.at"].flatMap((path) =>
     [{ by: path }, { by: "at", per: path }].map((paths) => [
       { newest: 9, ...paths },
       `"${path}" must be a field that every document has`
@@ -257,16 +235,6 @@ for (const [name, write] of Object.entries(writers))
     bounded
   )
 
-/** Restarts a follower, and returns one of its services. */
-const exposed = Effect.fnUntraced(function* (cloud: Cloud, service: any) {
-  const { port, stop } = cloud.nodes.find((node) => node !== cloud.leader)!
-  let own: any
-  const expose = Layer.effectDiscard(service.useSync((it: unknown) => (own = it)))
-  yield* stop
-  yield* Effect.provideService(cloud.start(port, bounded), Extension, expose as never)
-  return own
-})
-
 long(test)(
   "[KP8] writes through a follower wait too, and only while the deletes are behind",
   function* (cloud) {
@@ -320,6 +288,7 @@ onEngines(test)(
     yield* addReferrers(cloud)
     assert.equal(yield* shrunkTo(cloud, 5), "a3,a5,a6,a7,a8")
     assert.equal(yield* idsIn(cloud, "cascade"), "a3,a8")
+    assert.deepEqual((yield* apply(cloud, true)).referrers, ["cascade", "clear"])
     assert.equal(yield* cloud.client.documents.count("clear", { result: null }), 1)
     yield* add(cloud, "a", 9, -1)
     assert.equal(yield* shrunkTo(cloud, 5), "a3,a5,a6,a8,a9")
@@ -351,152 +320,4 @@ test(
     assert.equal(yield* settled(cloud), "a1,a2")
   },
   referring
-)
-
-test(
-  "[KP5] a new bound deletes nothing until all nodes have it, and an operator applies it",
-  function* (cloud) {
-    yield* add(cloud, "a", 1, 2, 3, 4)
-    yield* add(cloud, "b", 1)
-    yield* deploy(cloud, Results, cloud.nodes.slice(0, 2))
-    assert.include((yield* Effect.flip(apply(cloud))).message, "7403 has another bound")
-    yield* deploy(cloud, Results, cloud.nodes.slice(2))
-    assert.equal(yield* settled(cloud), "a1,a2,a3,a4,b1")
-    assert.include(
-      cloud.takeLog(),
-      "lacks the bound (newest 2 by at per monitor) of its definition. To add it, run: distri db keep results"
-    )
-    assert.include(yield* apply(cloud, true), { documents: 5, excess: 2 })
-    assert.equal(yield* settled(cloud), "a1,a2,a3,a4,b1")
-    yield* apply(cloud)
-    assert.equal(yield* settled(cloud), "a3,a4,b1")
-  },
-  { collections: [Unbounded], size: 3 }
-)
-
-test(
-  "[KP5] a bound can be applied in a full database",
-  function* (cloud) {
-    yield* add(cloud, "a", ...range(20))
-    for (const { port, stop } of cloud.nodes)
-      yield* Effect.andThen(
-        stop,
-        cloud.start(port, { ...bounded, databaseLimits: { maxDocuments: 9 } })
-      )
-    yield* Effect.flip(add(cloud, "b", 1))
-    yield* apply(cloud)
-    assert.equal(yield* settled(cloud), "a18,a19")
-  },
-  { collections: [Unbounded], size: 3 }
-)
-
-test(
-  "[KP5] a full database says how to make room for the index of a bound, and then builds it",
-  function* (cloud) {
-    yield* add(cloud, "a", ...range(90))
-    const options = { ...bounded, databaseLimits: { maxBytes: 2000 } }
-    for (const { port, stop } of cloud.nodes)
-      yield* Effect.andThen(stop, cloud.start(port, options))
-    assert.include(
-      (yield* Effect.flip(apply(cloud))).message,
-      `distri db delete results --filter '{"at":{"$lt":VALUE}}'`
-    )
-    yield* cloud.client.collection(Unbounded).deleteAll({ at: { $lt: 85 } })
-    yield* apply(cloud)
-    assert.equal(yield* settled(cloud), "a88,a89")
-  },
-  { collections: [Unbounded], size: 3 }
-)
-
-test(
-  "[KP6] a bound is lifted, and cannot be applied, while a node of 0.5.0 runs",
-  function* (cloud) {
-    const table: NodeTable["Service"] = yield* exposed(cloud, NodeTable)
-    const { info } = [...SubscriptionRef.getUnsafe(table.nodes).values()][0]!
-    const services = info.services.filter(({ name }) => name !== GetMove._tag)
-    const old = { ...info, node: NodeId.make("old"), address: address(7409), services }
-    for (const seq of range(20))
-      yield* Effect.delay(table.report(new UpdateInfo({ ...old, seq: seq + 1 })), 100)
-    const request = { collection: "results", force: true, isDryRun: false }
-    const node = cloud.nodes.find((each) => each !== cloud.leader)!.node.address
-    assert.include(
-      (yield* Effect.flip(cloud.client.call(ApplyBound, request, { node }))).message,
-      "old runs a release without bounds"
-    )
-    yield* add(cloud, "a", 1, 2, 3)
-    assert.equal(yield* settled(cloud), "a1,a2,a3")
-    assert.include(cloud.takeLog(), `the bound of "results" is lifted, because old runs`)
-  },
-  { ...bounded, size: 3 }
-)
-
-test(
-  "[KP3] the deletes pause quietly during the hold of a move, and go on after it",
-  function* (cloud) {
-    const { call } = cloud.client
-    yield* add(cloud, "a", 1, 2, 3)
-    // The leader rests after this delete, so the hold comes before the next.
-    yield* shrunkTo(cloud, 2)
-    yield* add(cloud, "a", 4)
-    yield* call(SetMove, {
-      key: "hold",
-      move: { id: "id", destination: "a", title: "a", isSealed: true }
-    })
-    assert.equal(yield* settled(cloud), "a2,a3,a4")
-    assert.notInclude(cloud.takeLog(), "bound")
-    yield* call(SetMove, { key: "cancel", ifRev: (yield* call(GetMove, undefined)).held!.rev })
-    assert.equal(yield* settled(cloud), "a3,a4")
-  },
-  bounded
-)
-
-for (const [what, definition, left] of [
-  ["raises", perMonitor(3), "a2,a3,a4"],
-  ["removes", Unbounded, "a1,a2,a3,a4"],
-  ["regroups", resultsWith({ newest: 2, by: "at" }), "a1,a2,a3,a4"]
-] as const)
-  test(
-    `[KP6] the first node of a deploy that ${what} a bound relaxes it, and a rollback does not undo that`,
-    function* (cloud) {
-      const followers = cloud.nodes.filter((node) => node !== cloud.leader)
-      const started = yield* deploy(cloud, definition, followers.slice(0, 1))
-      yield* add(cloud, "a", 1, 2, 3, 4)
-      assert.equal(yield* settled(cloud), left)
-      yield* deploy(cloud, Results, started)
-      assert.equal(yield* settled(cloud), left)
-    },
-    { ...bounded, size: 3 }
-  )
-
-onPostgres(test)(
-  "[KP7] a restore suspends the bound, until an operator applies it again",
-  function* (cloud) {
-    const { client } = cloud
-    yield* add(cloud, "a", 1, 2)
-    const { collections } = yield* Backup.read(client.stream(TakeBackup, {}))
-    yield* add(cloud, "a", 3, 4)
-    assert.equal(yield* shrunkTo(cloud, 2), "a3,a4")
-    yield* Backup.restore(client.documents, collections, { onConflict: "keep" })
-    assert.equal(yield* Effect.delay(idsIn(cloud), "1 second"), "a1,a2,a3,a4")
-    assert.include(cloud.takeLog(), `the bound of "results" is suspended`)
-    yield* apply(cloud)
-    assert.equal(yield* shrunkTo(cloud, 2), "a3,a4")
-  },
-  bounded
-)
-
-const Renamed = Collection.make("results", {
-  document: Schema.Struct({ _id, check: Schema.String, at: Int }),
-  keep: { newest: 2, per: "check", by: "at" },
-  upgrades: [Collection.upgrade(document, ({ at, monitor }) => ({ at, check: monitor }))]
-})
-
-test(
-  "[KP5] a bound on a field that only an upgrade supplies waits for the migration",
-  function* (cloud) {
-    yield* add(cloud, "a", 1, 2, 3)
-    yield* deploy(cloud, Renamed)
-    assert.include((yield* Effect.flip(apply(cloud, true))).message, `run "distri migrate"`)
-  },
-  { collections: [Unbounded], size: 3 }
 )

@@ -29,8 +29,8 @@ export interface Receipt {
   readonly isLeased: Effect.Effect<boolean>
   /** Makes the writes that store a result. They are refused unless they are the first, and the work is this node's. */
   readonly writesOf: (text: string) => Effect.Effect<ReadonlyArray<SingleOperation>, never, DbWrite>
-  /** Shows an operator whether the block waits for room in the database. Runs before each such wait, and after the last. */
-  readonly showWaiting?: (isWaiting: boolean) => Effect.Effect<void>
+  /** Runs before each wait for room in the database, and with false after the last. */
+  readonly onFull?: (isWaiting: boolean) => Effect.Effect<void>
   /** Waits before the next try. */
   readonly pause: (ms: number) => Effect.Effect<void>
 }
@@ -55,7 +55,7 @@ export const commitOnce = Effect.fnUntraced(function* (
     if (Predicate.isTagged(obstacle, "DatabaseFull")) {
       hasLackedRoom = true
       yield* logFull(name, `${name} waits, and tries again`)
-      yield* receipt.showWaiting?.(true) ?? Effect.void
+      yield* receipt.onFull?.(true) ?? Effect.void
     } else if (tries % triesPerWarning === triesBeforeWarning)
       yield* warnUnlessHeld(`${name} waits, and tries again: ${obstacle.message}`)
     yield* receipt.pause(pauseMsAfter(tries))
@@ -76,7 +76,7 @@ export const commitOnce = Effect.fnUntraced(function* (
         : Effect.fail(new NotCommitted({ message: "its lease was not renewed in time" }))
     )
     if (Exit.isSuccess(exit)) {
-      if (hasLackedRoom) yield* receipt.showWaiting?.(false) ?? Effect.void
+      if (hasLackedRoom) yield* receipt.onFull?.(false) ?? Effect.void
       return exit.value
     }
     const obstacle = obstacleOf(Cause.squash(exit.cause))

@@ -64,7 +64,7 @@ const accessToJob = ({ database }: Node, job: ClaimedJob) => {
           `this attempt at a job of ${owner} ends here, because the job was withdrawn, or another worker has taken it over`
         )
   let isShown = false
-  const showWaiting = (isWaiting: boolean) => {
+  const onFull = (isWaiting: boolean) => {
     if (isWaiting === isShown) return Effect.void
     const changes = isWaiting ? { set: { cause: noRoom, waits: 0 } } : { unset: ["cause", "waits"] }
     const update = { _tag: "UpdateDocument", collection, id, if: { claim }, ...changes } as const
@@ -72,7 +72,7 @@ const accessToJob = ({ database }: Node, job: ClaimedJob) => {
     return Effect.ignore(Effect.map(updating, () => (isShown = isWaiting)))
   }
   return {
-    shared: { owner, pause, isLeased: job.isLeased, showWaiting },
+    shared: { owner, pause, isLeased: job.isLeased, onFull },
     get: Effect.flatMap(getLocal<Job>(database, collection, id), (found) =>
       found?.document.claim === claim ? Effect.succeed(found) : Effect.die(whyLost())
     ),
@@ -114,9 +114,9 @@ export const fenceOfJob = (node: Node, job: ClaimedJob): Receipt => {
     ...shared,
     fenceOf: "checkpoint",
     // A refusal leaves no commit in doubt, so this wait may last.
-    showWaiting: (isWaiting) => {
+    onFull: (isWaiting) => {
       startMs = undefined
-      return shared.showWaiting(isWaiting)
+      return shared.onFull(isWaiting)
     },
     find: Effect.flatMap(Effect.andThen(get, monotonicMs), (nowMs) =>
       nowMs - (startMs ??= nowMs) < waitMaxMs
@@ -145,7 +145,10 @@ const accessToMessage = ({ database, ownership }: Node, message: Message, caller
       )
     return { found, checks }
   })
-  return { get, shared: { owner, pause, isLeased: Effect.sync(ownership.isLeaseLive) } }
+  // Effect lets a handler run on when its runner stops, but no stop should wait for room.
+  const onFull = (isWaiting: boolean) =>
+    isWaiting && ownership.isLeaving() ? abandon : Effect.void
+  return { get, shared: { owner, pause, isLeased: Effect.sync(ownership.isLeaseLive), onFull } }
 }
 
 export const ofMessage = (node: Node, message: Message, name: string): Receipt => {

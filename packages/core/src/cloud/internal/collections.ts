@@ -7,6 +7,7 @@ import type * as Collection from "../../database/collection/Collection.ts"
 import { uniqueOnSupplied } from "../../database/collection/internal/upgrades/supplied.ts"
 import type { FunctionHost } from "../../database/node/FunctionHost.ts"
 import { createWithBound, relaxBound } from "../../database/node/internal/bounds.ts"
+import { lacksRoomForIndex } from "../../database/node/internal/buildSteps.ts"
 import { createDeclared } from "../../database/node/internal/createDeclared.ts"
 import { handleRemovedFields } from "../../database/node/internal/removedFields.ts"
 import * as WriteHold from "../../database/node/writeHold.ts"
@@ -157,8 +158,12 @@ const createAfterMigration = Effect.fnUntraced(function* (
 })
 
 const logFailure =
-  ({ collection }: Collection.Any) =>
-  ({ message }: Error) =>
-    Effect.logError(
-      `the collection "${collection}" could not be created as this node declares it: ${message}`
-    )
+  ({ collection, declaredBound }: Collection.Any) =>
+  (error: Error & { readonly _tag: string }) =>
+    declaredBound && lacksRoomForIndex(error)
+      ? Effect.logWarning(
+          `the database has no room for the indexes of "${collection}"; to make room by applying its bound, run: distri db keep ${collection}`
+        )
+      : Effect.logError(
+          `the collection "${collection}" could not be created as this node declares it: ${error.message}`
+        )

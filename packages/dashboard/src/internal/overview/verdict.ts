@@ -49,7 +49,12 @@ export const verdictOf = (facts: Facts): Verdict => {
     return verdict(
       "critical",
       "The database is full: writes that add data fail.",
-      `${database.largest[0] ? `The largest collection is ${database.largest[0].name}. ` : ""}${database.cure}.`
+      [
+        ...database.largest.slice(0, 1).map(({ name }) => `The largest collection is ${name}.`),
+        `${database.cure}.`,
+        // A bound that waits for an operator is the quickest fix.
+        ...Array.from(indexProblems(facts), ({ detail }) => detail)
+      ].join(" ")
     )
   const problems = facts.leader
     ? [

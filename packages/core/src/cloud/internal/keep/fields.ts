@@ -13,8 +13,11 @@ export const checkBound = ({ collection, declaredBound, document, documentsMax }
   const bound = declaredBound!
   const { by, newest } = bound
   const reject = (issue: string) => wrongBound(collection, issue)
+  const names = fieldNamesOf(SchemaAST.toEncoded(document.ast))
   for (const path of pathsOf(bound))
-    if (lowestAt(document.ast, path) === undefined)
+    if (names?.includes(path.split(".")[0]!) === false)
+      throw reject(`the schema has no field "${path}"; it has ${names.join(", ")}`)
+    else if (lowestAt(document.ast, path) === undefined)
       throw reject(
         `"${path}" must be a field that every document has, outside a list, and stored as a number, a date or a string. Give an optional field a default`
       )
@@ -23,6 +26,9 @@ export const checkBound = ({ collection, declaredBound, document, documentsMax }
   if (newest >= (documentsMax ?? Infinity))
     throw reject(`documentsMax would refuse writes before it deletes; raise or remove documentsMax`)
 }
+
+const fieldNamesOf = (ast: SchemaAST.AST) =>
+  ast._tag === "Objects" ? ast.propertySignatures.map(({ name }) => String(name)) : undefined
 
 /** The lowest value of the field's stored type. Undefined unless the field is required and has one scalar type. */
 export const lowestAt = (document: SchemaAST.AST, path: string): Value | undefined =>

@@ -45,9 +45,14 @@ export const findObstacle = Effect.fnUntraced(function* (source: Source, definit
   const paths = pathsOf(bound)
   if (stored !== undefined && !isIndexed(bound, stored.indexes))
     return `its index on ${paths.join(", ")} is missing; run "distri db keep ${definition.collection}" to build it`
-  if (yield* upgradesFor(source, definition, { filter: {}, paths }))
-    return `documents may get their ${paths.join(" or ")} only from an upgrade or a default; run "distri migrate"`
-  return undefined
+  return yield* findPendingUpgrade(source, definition)
+})
+
+export const findPendingUpgrade = Effect.fnUntraced(function* (source: Source, definition: Any) {
+  const paths = pathsOf(definition.declaredBound!)
+  return (yield* upgradesFor(source, definition, { filter: {}, paths }))
+    ? `documents may get their ${paths.join(" or ")} only from an upgrade or a default; run "distri migrate"`
+    : undefined
 })
 
 /**

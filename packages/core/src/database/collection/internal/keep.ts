@@ -10,7 +10,7 @@ export interface Bound {
 }
 
 const findIssue = Options.issueFinder<Bound>(
-  "it",
+  "keep",
   { newest: true, by: Options.text, per: Options.text },
   // If a misspelled `per` were ignored, all groups would share one bound.
   { strict: true, synonyms: { last: "newest", max: "newest", sort: "by", groupBy: "per" } }
@@ -24,7 +24,7 @@ export const withBound = (definition: Pick<Any, "collection" | "indexes">, keep:
   const { collection, indexes } = definition
   const reject = (issue: string) => wrongBound(collection, issue)
   const { by, newest, per } = keep
-  if (typeof keep !== "object") throw reject(usage)
+  if (typeof keep !== "object") throw reject(`${usage}. To limit the age, use expires`)
   const issue = findIssue(keep)
   if (issue !== undefined) throw reject(issue)
   if (!Number.isSafeInteger(newest) || newest < 1)

@@ -101,7 +101,7 @@ export const relaxBound = (
       : ({ _tag: "DeleteDocument", collection, id } as const)
     yield* documents.execute({ ...change, ifRev: record.rev })
     yield* Effect.logWarning(
-      `the bound of "${id}" (${describeBound(record.document as never)}) is ${bound ? `raised to ${bound.newest}` : "lifted"}, because this node does not declare it`
+      `the bound of "${id}" (${describeBound(record.document as never)}) is ${bound ? `raised to ${bound.newest}, which this node declares` : "lifted, because this node does not declare it"}`
     )
   }).pipe(
     Effect.retry({

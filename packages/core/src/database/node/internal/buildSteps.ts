@@ -29,8 +29,13 @@ const utilizationMax = 0.98
 const roomWaitMs = 5000
 const roomCheckMs = 250
 
-export const noRoom =
+const noRoom =
   "the database has no room for the new index; delete documents, raise databaseLimits, or give each node more memory, and run it again"
+
+export const lacksRoomForIndex = (error: {
+  readonly _tag: string
+  readonly message: string
+}): boolean => error._tag === "DatabaseFull" || error.message.includes(noRoom)
 
 /** Forks the task into the scope. */
 export const run = Effect.fnUntraced(function* (
