@@ -9,8 +9,8 @@ import { monotonicMs } from "../../../monotonicMs.ts"
 import { CurrentStart } from "../../../StartProgress.ts"
 import { amountsOf, type Capacity, type Limit, limitNames } from "../pure/Capacity.ts"
 import * as Forecast from "../pure/Forecast.ts"
-import { recordIn } from "./bounds.ts"
 import { type Limits, measure, type Usage, usageOf } from "./limits.ts"
+import { boundsCollection } from "./systemCollections.ts"
 import { makeWarn } from "./warnings.ts"
 
 export interface Fullness extends Usage {
@@ -48,9 +48,9 @@ const fullnessOf = (
     .filter(({ documents }) => documents > 0)
     .toSorted((a, b) => b[by] - a[by])
     .slice(0, largestMax)
-  const forecast = usage.isFull
-    ? undefined
-    : Forecast.estimate(history, used, max, (name) => recordIn(state, name) !== undefined)
+  const bounds = Tree.get(state.collections, boundsCollection)?.documents
+  const isBounded = (name: string) => bounds !== undefined && Tree.get(bounds, name) !== undefined
+  const forecast = usage.isFull ? undefined : Forecast.estimate(history, used, max, isBounded)
   const cure = cureOf(forecast?.isSoon ? forecast.limit : limit, limits.capacity(), isExternal)
   const resultBytes = Footprint.ofResults(state)
   return { ...usage, limit, largest, resultBytes, cure, ...(forecast && { forecast }) }
