@@ -64,9 +64,12 @@ const makeRoomForIndex = Effect.fnUntraced(function* (
   { host, mutations, queries }: Runners,
   definition: Any
 ) {
-  const { collection } = definition
-  const record = Bounds.recordIn(yield* host.latest, collection)
-  if (record === undefined) return yield* Effect.fail(`the bound of "${collection}" was lifted`)
+  const { collection, declaredBound } = definition
+  const state = yield* host.latest
+  // The scan goes by the declared bound, which a node that starts may just have raised.
+  if (Bounds.inForce(state, definition)?.newest !== declaredBound!.newest)
+    return yield* Effect.fail(`the bound of "${collection}" has changed; finish the deploy first`)
+  const record = Bounds.recordIn(state, collection)!
   yield* visitExcess(queries, definition, (excess) =>
     deleteUnchanged(mutations, definition, record, excess)
   )
