@@ -20,7 +20,7 @@ import type { DbWrite } from "@distri/core/functions/DbWrite"
 import { witnessedWrite } from "@distri/core/unstable/functions/node/Inspection"
 import type { Steps } from "@distri/core/unstable/functions/node/LocalMutations"
 import type * as Effect from "effect/Effect"
-import type { OnlyDb } from "./internal/attempts.ts"
+import type { OnlyDb } from "./internal/transact/attempts.ts"
 import { checkpointInWork } from "./internal/transact/checkpoint.ts"
 
 /**

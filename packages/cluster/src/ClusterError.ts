@@ -1,7 +1,7 @@
 /** The errors that Distri's storage and transport add to those of Effect Cluster. */
 import { shownToCaller } from "@distri/core/rpc/RequestContext"
 import * as Schema from "effect/Schema"
-import { blockNameReused, defaultBlockName } from "./internal/transact/names.ts"
+import { blockNameReused, defaultBlockName } from "./internal/storage/blockNames.ts"
 
 /** A payload, result or queue element is too large to store or send. `what` names it. @category errors */
 export class MessageTooLarge extends Schema.TaggedError<MessageTooLarge>()("MessageTooLarge", {

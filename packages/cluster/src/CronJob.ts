@@ -30,9 +30,9 @@ import {
   type Handler,
   type NeedsOf,
   reserve
-} from "./internal/attempts.ts"
-import { CurrentMessage } from "./internal/messages/entities.ts"
-import { retryOf } from "./internal/retries.ts"
+} from "./internal/transact/attempts.ts"
+import { CurrentMessage } from "./internal/entities/entities.ts"
+import { retryOf } from "./internal/transact/retries.ts"
 
 /** @category configuration */
 export interface CronJobOptions {

@@ -33,14 +33,14 @@ import {
   type Handler,
   type NeedsOf,
   type OnlyDb
-} from "./internal/attempts.ts"
-import * as Pauses from "./internal/flow/pauses.ts"
-import * as Policy from "./internal/flow/policy.ts"
+} from "./internal/transact/attempts.ts"
+import * as Pauses from "./internal/jobs/pauses.ts"
+import * as Policy from "./internal/jobs/policy.ts"
 import { offerAnywhere } from "./internal/jobs/offers.ts"
 import * as Withdrawals from "./internal/jobs/withdrawals.ts"
 import { startWorkers, type Options as WorkerOptions } from "./internal/jobs/workers.ts"
-import { priorities } from "./internal/pure/Lanes.ts"
-import { delayMax } from "./internal/retries.ts"
+import { priorities } from "./internal/jobs/pure/Lanes.ts"
+import { delayMax } from "./internal/transact/retries.ts"
 
 /** In no period of the length `per` do more than `jobs` attempts start. @category configuration */
 export interface Rate {

@@ -25,7 +25,7 @@ import type { CursorInvalid } from "@distri/store/command/Refusal"
 import type * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import type { WorkflowEngine } from "effect/workflow/WorkflowEngine"
-import { defaultBlockName } from "./internal/transact/names.ts"
+import { defaultBlockName } from "./internal/storage/blockNames.ts"
 import { runInWork } from "./internal/transact/work.ts"
 
 /** @category configuration */

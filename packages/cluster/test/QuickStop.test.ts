@@ -7,7 +7,7 @@ import { assert, it } from "@effect/vitest"
 import { Effect, Schedule, Stream } from "effect"
 import { RpcGroup } from "effect/rpc"
 import * as ClusterDistri from "../src/ClusterDistri.ts"
-import { Locks, open } from "../src/internal/collections.ts"
+import { Locks, open } from "../src/internal/storage/collections.ts"
 
 it.live("[DA24] a runner that restarts often releases all its shards in one write", () =>
   Effect.gen(function* () {

@@ -2,8 +2,8 @@ import { makeEffectCheck } from "@distri/core/unstable/effectCheck"
 import { assert, it } from "@effect/vitest"
 import { readFileSync } from "node:fs"
 import { platformUsesOf } from "../../harness/platformUses.ts"
-import * as Internals from "../src/internal/effectInternals.ts"
-import { probes } from "../src/internal/effectProbes.ts"
+import * as Internals from "../src/internal/storage/effectInternals.ts"
+import { probes } from "../src/internal/runner/effectProbes.ts"
 
 it("[OP4] the installed Effect passes the probes of a runner, which a simulation cannot notice", () => {
   assert.deepEqual(platformUsesOf(makeEffectCheck("test", probes)), [])

@@ -1,7 +1,7 @@
 import { assert, it } from "@effect/vitest"
 import { Cause, Effect, Layer, Version } from "effect"
 import { ClusterDistri } from "../src/index.ts"
-import { checkEffectVersion } from "../src/internal/effectVersion.ts"
+import { checkEffectVersion } from "../src/internal/runner/effectVersion.ts"
 
 it.each(["4.1.0", "4.1.12", "4.2.0"])("refuses Effect %s", (version) => {
   assert.throws(

@@ -388,31 +388,31 @@ export const pageBugs = {
 export const workflowBugs = {
   /** The owner of a shard takes a run from a node whose lease is live. */
   claimFromLiveOwner: bug("WF71", [
-    "cluster/src/internal/pure/Claim.ts",
+    "cluster/src/internal/workflows/pure/Claim.ts",
     "!view.liveLeases.has(leaseOf(claim))",
     "true"
   ]),
   /** A node that claims a run replays it without its journal. */
   claimWithoutJournal: bug("WF70", [
-    "cluster/src/internal/journal/play.ts",
+    "cluster/src/internal/workflows/play.ts",
     "if (!isNew)",
     "if (false)"
   ]),
   /** No node takes a run whose owner has lost its lease. */
   claimOutlastsLease: bug("WF71", [
-    "cluster/src/internal/pure/Claim.ts",
+    "cluster/src/internal/workflows/pure/Claim.ts",
     "if (!view.ownsShard) return false",
     "if (!view.ownsShard || claim !== null) return false"
   ]),
   /** A run moves to the journal without the results of its activities. */
   moveWithoutResults: bug("WF42", [
-    "cluster/src/internal/entityEngine/conversion.ts",
+    "cluster/src/internal/legacy/conversion.ts",
     "[...activities, ",
     "["
   ]),
   /** A run moves without the signals that it has got. */
   moveWithoutSignals: bug("WF42", [
-    "cluster/src/internal/entityEngine/conversion.ts",
+    "cluster/src/internal/legacy/conversion.ts",
     "...signals, ",
     ""
   ])

@@ -8,9 +8,9 @@
 import { Database } from "@distri/core"
 import type { Change } from "@distri/store/watch/Change"
 import { Clock, Effect } from "effect"
-import { Leases } from "../../src/internal/collections.ts"
-import { leaseOf } from "../../src/internal/pure/Claim.ts"
-import * as Store from "../../src/internal/journal/store.ts"
+import { Leases } from "../../src/internal/storage/collections.ts"
+import { leaseOf } from "../../src/internal/workflows/pure/Claim.ts"
+import * as Store from "../../src/internal/workflows/store.ts"
 
 const tokens = /<([^<>#]+)#\d+>/g
 const journalLanguage = 4

@@ -5,7 +5,7 @@
 import type { Database } from "@distri/core/database/node/Database"
 import { isDatabaseFull } from "@distri/core/unstable/rpc/databaseFull"
 import type * as Cause from "effect/Cause"
-import type { Job } from "../collections.ts"
+import type { Job } from "../storage/collections.ts"
 
 /** The `cause` of a job that waits for room. It is stored, and the operator's view compares it. */
 export const noRoom = "the database is full"

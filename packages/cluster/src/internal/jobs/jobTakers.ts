@@ -4,9 +4,9 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Latch from "effect/Latch"
 import * as Scope from "effect/Scope"
-import type { Flow, QueueFlow } from "../flow/flow.ts"
-import type { Trials } from "../trials.ts"
-import { currentConsumer, noteTaken } from "./currentJob.ts"
+import type { Flow, QueueFlow } from "./flow.ts"
+import type { Trials } from "../leases/trials.ts"
+import { currentConsumer, noteTaken } from "./consumer.ts"
 import {
   type Claims,
   historyOf,
@@ -14,9 +14,9 @@ import {
   itemOf,
   refusalOf,
   type TakeOptions
-} from "./jobClaims.ts"
-import { makeDesks, type Taker } from "./jobDesks.ts"
-import type { Held } from "./jobLeases.ts"
+} from "./outcomes.ts"
+import { makeDesks, type Taker } from "./dispatcher.ts"
+import type { Held } from "./leases.ts"
 import { makeSigner } from "./takeover.ts"
 
 export const makeTake = Effect.fnUntraced(function* (claims: Claims, flows: Flow, trials: Trials) {

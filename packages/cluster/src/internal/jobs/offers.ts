@@ -11,13 +11,13 @@ import * as Effect from "effect/Effect"
 import { type PersistedQueueError, PersistedQueueStore } from "effect/persistence/PersistedQueue"
 import * as Schema from "effect/Schema"
 import type { OfferOptions } from "../../Queue.ts"
-import { hasConsumer } from "../attempts.ts"
-import { isTransient } from "../collections.ts"
-import { currentInstance, IsInActivity } from "../currentRun.ts"
-import * as Policy from "../flow/policy.ts"
-import { laneFieldsOf } from "../flow/upkeep.ts"
-import { writeAll } from "../inMutation.ts"
-import { defaultPriority } from "../pure/Lanes.ts"
+import { hasConsumer } from "../transact/attempts.ts"
+import { isTransient } from "../storage/collections.ts"
+import { currentInstance, IsInActivity } from "../storage/currentWork.ts"
+import * as Policy from "./policy.ts"
+import { laneFieldsOf } from "./upkeep.ts"
+import { writeAll } from "../storage/inMutation.ts"
+import { defaultPriority } from "./pure/Lanes.ts"
 import {
   findRunner,
   HasNoRunner,
@@ -25,7 +25,7 @@ import {
   type Runner,
   runnerOfMutation,
   withAllWorkers
-} from "../runners.ts"
+} from "./runners.ts"
 import type { Offer } from "./queueStore.ts"
 import { warnIfOther } from "./sharedIds.ts"
 import { freeId, needsMutation } from "./withdrawals.ts"

@@ -1,10 +1,10 @@
 /** Logs an offer that has had no effect, because another job has its id (WF76, WF83). */
 import type { Database } from "@distri/core/database/node/Database"
 import * as Effect from "effect/Effect"
-import { getLocal, type Job, Jobs, toJson } from "../collections.ts"
-import { currentInstance } from "../currentRun.ts"
-import { jobPrefix } from "../effectInternals.ts"
-import { hashOf } from "../envelopes.ts"
+import { getLocal, type Job, Jobs, toJson } from "../storage/collections.ts"
+import { currentInstance } from "../storage/currentWork.ts"
+import { jobPrefix } from "../storage/effectInternals.ts"
+import { hashOf } from "../storage/envelopes.ts"
 
 interface Offered {
   readonly name: string

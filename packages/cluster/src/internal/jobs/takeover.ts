@@ -16,10 +16,10 @@ import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import * as Stream from "effect/Stream"
-import { fromLocalReplica, type Job, Jobs, open } from "../collections.ts"
-import { dateOf } from "../envelopes.ts"
-import { followJobs } from "./jobChanges.ts"
-import { type Claims, dueIn, earliestFirst } from "./jobClaims.ts"
+import { fromLocalReplica, type Job, Jobs, open } from "../storage/collections.ts"
+import { dateOf } from "../storage/envelopes.ts"
+import { followJobs } from "./changes.ts"
+import { type Claims, dueIn, earliestFirst } from "./outcomes.ts"
 
 const tickMs = 200
 /** Ticks, and not a time, so that a stalled process proves nothing. */

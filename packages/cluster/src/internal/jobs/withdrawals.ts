@@ -3,9 +3,9 @@ import { DbRead } from "@distri/core/functions/DbRead"
 import { type DbOperation, DbWrite } from "@distri/core/functions/DbWrite"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import { type Job, Jobs } from "../collections.ts"
-import { hashOf } from "../envelopes.ts"
-import { CurrentJob } from "./currentJob.ts"
+import { type Job, Jobs } from "../storage/collections.ts"
+import { hashOf } from "../storage/envelopes.ts"
+import { CurrentJob } from "./consumer.ts"
 import type { Offer } from "./queueStore.ts"
 
 export const needsMutation = (verb: "withdraw" | "replace", name: string) =>

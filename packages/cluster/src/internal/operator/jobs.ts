@@ -24,13 +24,13 @@ import {
   Jobs,
   open,
   valuesOf
-} from "../collections.ts"
-import { asText, hashOf } from "../envelopes.ts"
-import type { Controller } from "../flow/controlsView.ts"
-import { dueIn, earliestFirst, itemOf } from "../jobs/jobClaims.ts"
+} from "../storage/collections.ts"
+import { asText, hashOf } from "../storage/envelopes.ts"
+import type { Controller } from "../jobs/controlsView.ts"
+import { dueIn, earliestFirst, itemOf } from "../jobs/outcomes.ts"
 import { noRoom } from "../jobs/fullDatabase.ts"
 import { cancellationOf } from "../jobs/queueStore.ts"
-import * as Tally from "../tally.ts"
+import * as Tally from "../storage/tally.ts"
 import * as Flow from "./flow.ts"
 import { defaultLimit, didYouMean, findSimilar, notFound, type Parts, refuse } from "./parts.ts"
 

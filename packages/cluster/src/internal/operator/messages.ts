@@ -1,8 +1,8 @@
 /** Retries and deletes held messages (WF18). */
 import { Database } from "@distri/core/database/node/Database"
 import * as Effect from "effect/Effect"
-import { ignoreObsolete } from "../collections.ts"
-import { troubleFields, updateOf } from "../messages/requestUpdates.ts"
+import { ignoreObsolete } from "../storage/collections.ts"
+import { troubleFields, updateOf } from "../entities/requestUpdates.ts"
 import { notFound, type Parts, refuse } from "./parts.ts"
 
 export const make = Effect.fnUntraced(function* ({ deletion, entityEngine, reads }: Parts) {

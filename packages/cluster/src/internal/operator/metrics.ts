@@ -6,8 +6,8 @@ import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import * as Num from "effect/Number"
-import { makeChanged } from "../changed.ts"
-import { Leases, prefix } from "../collections.ts"
+import { makeChanged } from "../storage/changed.ts"
+import { Leases, prefix } from "../storage/collections.ts"
 
 const refreshEvery = "10 seconds"
 

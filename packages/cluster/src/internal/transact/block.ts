@@ -11,7 +11,7 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Schema from "effect/Schema"
 import { ResultUnreadable } from "../../ClusterError.ts"
-import { withSecrets } from "../journal/values.ts"
+import { withSecrets } from "../storage/values.ts"
 
 type Codec = Schema.Codec<unknown, unknown>
 

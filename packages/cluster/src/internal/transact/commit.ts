@@ -15,7 +15,7 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
 import * as Predicate from "effect/Predicate"
-import { writeAll } from "../inMutation.ts"
+import { writeAll } from "../storage/inMutation.ts"
 
 /** Where the result of one block is kept. */
 export interface Receipt {

@@ -3,7 +3,7 @@ import * as LocalMutations from "@distri/core/unstable/functions/node/LocalMutat
 import * as Verdict from "@distri/core/Verdict"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
-import { currentInstance, IsInActivity } from "../currentRun.ts"
+import { currentInstance, IsInActivity } from "../storage/currentWork.ts"
 import { Blocks } from "./work.ts"
 
 const who = "a block of read"

@@ -1,0 +1,221 @@
+/**
+ * Records the entities that this node registers, cron jobs among them. From that it knows which
+ * stored requests the node can read. It also puts Distri's guards around their handlers.
+ */
+import { unshared } from "@distri/core/unstable/rpc/codec/unshared"
+import { Abandon, Persisted } from "effect/cluster/ClusterSchema"
+import * as Entity from "effect/cluster/Entity"
+import type { Sharding } from "effect/cluster/Sharding"
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import type { Fiber } from "effect/Fiber"
+import { memoize } from "effect/Function"
+import * as Rpc from "effect/rpc/Rpc"
+import * as Schema from "effect/Schema"
+import type { Scope } from "effect/Scope"
+import * as Stream from "effect/Stream"
+import type { Request } from "../storage/collections.ts"
+import { cronPrefix, workflowPrefix } from "../storage/effectInternals.ts"
+import { envelopeOf, messageOf } from "../storage/envelopes.ts"
+import * as ExactValues from "./exactValues.ts"
+import type { Ownership } from "../leases/runnerStorage.ts"
+
+type AnyEntity = Entity.Entity<string, Rpc.AnyWithProps>
+export type Handlers = Readonly<Record<string, (request: Entity.Request<never>) => object>>
+/** Runs where Effect builds the handlers of one entity. */
+export type Guard = (
+  handlers: Handlers,
+  entity: AnyEntity
+) => Effect.Effect<Handlers, never, Entity.CurrentAddress | Scope>
+
+export interface Message {
+  /** The id of its request, which is stored only if the message is persisted. */
+  readonly id: string
+  readonly shard: string
+  readonly entityType: string
+  readonly tag: string
+  /** The names of the receipts that this attempt has used. */
+  readonly used: Set<string>
+  /** Of a cron run: an earlier attempt has failed. */
+  isRetry?: boolean
+}
+
+/** The message that the handler of an entity handles. A cron run is such a message too. */
+export const CurrentMessage = Context.Reference<Message | undefined>(
+  "@distri/cluster/CurrentMessage",
+  { defaultValue: () => undefined }
+)
+
+export interface CronHooks {
+  /** Runs before the entity of a cron job is registered. */
+  readonly prepare: (entity: AnyEntity) => Effect.Effect<void>
+  readonly guard: Guard
+}
+
+/** Why a request cannot be delivered now. */
+export interface Obstacle {
+  /** `onChange` reports this key when the obstacle may be gone. */
+  readonly key: string
+  /** Absent for an obstacle that passes within seconds. */
+  readonly cause?: string
+  readonly isGone: () => boolean
+}
+
+interface Registered {
+  readonly entity: AnyEntity
+  /** With the program's own schemas. */
+  readonly given: AnyEntity
+  readonly context: Context.Context<never>
+}
+
+export type Entities = ReturnType<typeof make>
+
+const decoderOf = memoize((rpc: Rpc.AnyWithProps) =>
+  Schema.decodeUnknownEffect(unshared(Schema.toCodecJson(rpc.payloadSchema)))
+)
+
+/** Effect adds this message to every entity. */
+const keepAliveTag = Entity.KeepAliveRpc._tag
+
+export const make = (ownership: Ownership) => {
+  const registered = new Map<string, Registered>()
+  const listeners: Array<(key: string) => void> = []
+  const notify = (key: string) => listeners.forEach((listener) => listener(key))
+
+  /** The handlers of persisted messages. During a move, they cannot store their reply. */
+  const running = new Set<Fiber<unknown, unknown>>()
+  ownership.onHold(() => Array.from(running).forEach(abandonUnsafe))
+
+  const obstacleTo = (request: Request): Effect.Effect<Obstacle | undefined> => {
+    const { entityType } = request
+    const known = registered.get(entityType)
+    const isGone = () => registered.get(entityType) !== known
+    const obstacle = (cause: string): Obstacle => ({ key: entityType, cause, isGone })
+    if (known === undefined)
+      return Effect.succeed(obstacle(`this release has no ${describeType(entityType)}`))
+    const { payload, tag } = envelopeOf(request)
+    const rpc = known.entity.protocol.requests.get(tag)
+    if (rpc === undefined)
+      return Effect.succeed(
+        tag === keepAliveTag
+          ? undefined
+          : obstacle(`in this release, ${entityType} has no message ${tag}`)
+      )
+    return decoderOf(rpc)(payload).pipe(
+      Effect.provideContext(known.context as Context.Context<unknown>),
+      Effect.matchCause({
+        onSuccess: () => undefined,
+        onFailure: (cause) =>
+          obstacle(`its payload does not fit the schema of this release: ${messageOf(cause)}`)
+      })
+    )
+  }
+
+  /** Wraps Effect's `registerEntity`. `only` replaces the usual guards. */
+  const register =
+    (
+      sharding: Sharding["Service"],
+      cron: CronHooks,
+      only?: ReadonlyArray<Guard>
+    ): Sharding["Service"]["registerEntity"] =>
+    (anyEntity, build, options) => {
+      const exact = ExactValues.entity(anyEntity)
+      const entity = exact as unknown as AnyEntity
+      const isCron = entity.type.startsWith(cronPrefix)
+      const guards = only ?? [
+        ...(isCron ? [cron.guard] : []),
+        withMessage,
+        guardLease(ownership, running)
+      ]
+      const guarded = guards.reduce(
+        (handlers, guard) => Effect.flatMap(handlers, (each) => guard(each, entity)),
+        build as unknown as ReturnType<Guard>
+      )
+      return Effect.gen(function* () {
+        if (isCron) yield* cron.prepare(entity)
+        yield* sharding.registerEntity(exact, guarded as unknown as typeof build, options)
+        if (registered.has(entity.type)) return
+        const given = anyEntity as unknown as AnyEntity
+        registered.set(entity.type, { entity, given, context: yield* Effect.context<never>() })
+        notify(entity.type)
+      })
+    }
+
+  return {
+    register,
+    obstacleTo,
+    notify,
+    onChange: (listener: (key: string) => void): void => void listeners.push(listener),
+    get: (type: string): AnyEntity | undefined => registered.get(type)?.entity,
+    payloadSchemaOf: (type: string, tag: string): Schema.Top | undefined =>
+      registered.get(type)?.given.protocol.requests.get(tag)?.payloadSchema,
+    types: (): Array<string> => Array.from(registered.keys())
+  }
+}
+
+export const describeType = (type: string): string => {
+  if (type.startsWith(workflowPrefix)) return `workflow ${type.slice(workflowPrefix.length)}`
+  return type.startsWith(cronPrefix)
+    ? `cron job ${type.slice(cronPrefix.length)}`
+    : `entity ${type}`
+}
+
+/** Provides `CurrentMessage`. */
+export const withMessage: Guard = (handlers, { protocol, type: entityType }) =>
+  Effect.map(Entity.CurrentAddress, ({ shardId }) => {
+    const shard = shardId.toString()
+    const tags = Array.from(protocol.requests.keys())
+    const handle = (tag: string) => (request: Entity.Request<never>) => {
+      const id = String(request.requestId)
+      const message = { id, shard, entityType, tag, used: new Set<string>() }
+      return Rpc.wrapMap(handlers[tag]!(request), (work: object) =>
+        Effect.isEffect(work)
+          ? Effect.provideService(work, CurrentMessage, message)
+          : Stream.provideService(work as Stream.Stream<unknown>, CurrentMessage, message)
+      )
+    }
+    return { ...handlers, ...Object.fromEntries(tags.map((tag) => [tag, handle(tag)])) }
+  })
+
+const abandonUnsafe = (fiber: Fiber<unknown, unknown>) =>
+  fiber.interruptUnsafe(fiber.id, Abandon.annotation)
+
+/** As Effect does when a shard moves: the request stays for the next owner. */
+export const abandon = Effect.withFiber<never>((fiber) => {
+  abandonUnsafe(fiber)
+  return Effect.interruptible(Effect.never)
+})
+
+const tracked = <A, E, R>(running: Set<Fiber<unknown, unknown>>, work: Effect.Effect<A, E, R>) =>
+  Effect.withFiber((fiber) => {
+    running.add(fiber)
+    return Effect.ensuring(
+      work,
+      Effect.sync(() => running.delete(fiber))
+    )
+  })
+
+/**
+ * A message may wait in its entity's mailbox while the node is frozen, so the lease is checked again when its
+ * handler starts (WF14).
+ */
+const guardLease =
+  ({ fence, isLeaseLive }: Ownership, running: Set<Fiber<unknown, unknown>>): Guard =>
+  (handlers, { protocol }) =>
+    Effect.map(Entity.CurrentAddress, ({ shardId }) => {
+      const shard = shardId.toString()
+      const check: Effect.Effect<void> = Effect.suspend(() => {
+        const isOwner = fence(shard) !== undefined
+        return isOwner && isLeaseLive() ? Effect.void : Effect.delay(isOwner ? check : abandon, 100)
+      })
+      const guardOf = (isPersisted: boolean) => (work: object) =>
+        Effect.isEffect(work)
+          ? Effect.andThen(check, isPersisted ? tracked(running, work) : work)
+          : Stream.unwrap(Effect.as(check, work as Stream.Stream<unknown>))
+      return Object.fromEntries(
+        Array.from(protocol.requests, ([tag, { annotations }]) => {
+          const [handler, guard] = [handlers[tag]!, guardOf(Context.get(annotations, Persisted))]
+          return [tag, (request: Entity.Request<never>) => Rpc.wrapMap(handler(request), guard)]
+        })
+      )
+    })

@@ -1,0 +1,358 @@
+/**
+ * The writes of workers. A worker leases a job by setting its due time (`at`) to `leaseMs` from now, and renews
+ * the lease while it works. If the worker dies, the job becomes due again. Each lease writes a new random `claim`
+ * into the job, and the worker's later updates are conditional on it, so a worker cannot change a job that
+ * another has taken over.
+ */
+import { Database } from "@distri/core/database/node/Database"
+import * as JsonMarks from "@distri/core/rpc/codec/jsonMarks"
+import { keepDefect } from "@distri/core/rpc/FailureSink"
+import { maskFor } from "@distri/core/unstable/cloud/internal/failures/output"
+import * as WriteHold from "@distri/core/unstable/database/node/writeHold"
+import type { Operators, SingleOperation } from "@distri/store/command/Command"
+import * as Arr from "effect/Array"
+import * as Cause from "effect/Cause"
+import { SecureRandom } from "effect/crypto/SecureRandom"
+import * as Duration from "effect/Duration"
+import * as Effect from "effect/Effect"
+import type * as Exit from "effect/Exit"
+import * as PersistedQueue from "effect/persistence/PersistedQueue"
+import * as Stream from "effect/Stream"
+import { ResultUnreadable } from "../../ClusterError.ts"
+import {
+  fromLocalReplica,
+  idsPerFilterMax,
+  isObsolete,
+  type Job,
+  Jobs,
+  open
+} from "../storage/collections.ts"
+import { dateOf, messageOf, shorten, textOfCause } from "../storage/envelopes.ts"
+import { holdBack } from "./holds.ts"
+import type { Commit } from "../storage/groupCommit.ts"
+import * as Poison from "../leases/pure/Poison.ts"
+import { isDeliberate, retryOf, unwrapped } from "../transact/retries.ts"
+import { monotonicMs } from "../leases/runnerStorage.ts"
+import type { ClaimedJob, Consumer } from "./consumer.ts"
+import { lacksRoom, noRoom, StillFull } from "./fullDatabase.ts"
+import { advance } from "./keys.ts"
+import { type Held, makeLeases } from "./leases.ts"
+
+export type TakeOptions = Parameters<PersistedQueue.PersistedQueueStore["Service"]["take"]>[0] &
+  Consumer
+
+const { collection } = Jobs
+export const earliestFirst = [
+  ["at", 1],
+  ["position", 1]
+] as const
+/** A job that workers cannot decode, or that needs room, is offered again after a second, then ever later, up to this time. */
+const waitMaxMs = 5 * 60_000
+
+/** The update that sets `at` to the log entry's timestamp plus `delay`. */
+export const dueIn = (delay: Duration.Input) => ({
+  currentDate: { at: Math.ceil(Duration.toMillis(delay)) }
+})
+
+export const itemOf = ({ item }: Job) => JsonMarks.parse(item) as { element: unknown; id: string }
+
+/** The update that leases a job. */
+export const claimOf = (claim: string, leaseMs: number) => ({
+  set: { claim },
+  inc: { attempts: 1, deliveries: 1 },
+  ...dueIn(leaseMs)
+})
+
+const notAttempted = { inc: { attempts: -1 }, ...dueIn(0) }
+
+/** Undefined unless the job, or a stored result that it needs, is of another release (WF12). */
+const whyUnreadable = (cause: Cause.Cause<unknown>) => {
+  const error = Cause.squash(cause)
+  if (error instanceof ResultUnreadable) return error.message
+  return PersistedQueue.isDeadLetterCause(cause)
+    ? `it does not fit the schema of this release: ${messageOf((error as { cause: typeof cause }).cause)}`
+    : undefined
+}
+
+/** The update that records how an attempt ended, unless the job is given up. An interrupted attempt does not count. */
+const outcomeUpdate = Effect.fnUntraced(function* (
+  database: Database["Service"],
+  exit: Exit.Exit<unknown, unknown>,
+  { decoded, job }: Held,
+  options: TakeOptions
+): Effect.fn.Return<Operators | undefined> {
+  const { attempts, waits = 0 } = job
+  const { id } = itemOf(job)
+  // A completed job drops its payload. The document stays, to deduplicate later offers of its id.
+  if (exit._tag === "Success")
+    return {
+      set: { state: "completed", item: JSON.stringify({ id }) },
+      unset: [
+        "waits",
+        "cause",
+        ...["idempotencyKey", "key", "offeredAt", "lane", "group"].filter((field) => field in job)
+      ],
+      ...dueIn(0)
+    }
+  if (Cause.hasInterruptsOnly(exit.cause)) return notAttempted
+  const waiting = (cause: string) => ({
+    set: { cause },
+    inc: { attempts: -1, waits: 1 },
+    ...dueIn(Math.min(1000 * 2 ** waits, waitMaxMs))
+  })
+  if (Cause.squash(exit.cause) instanceof StillFull) return waiting(noRoom)
+  const unreadable = whyUnreadable(exit.cause)
+  if (unreadable !== undefined) {
+    const cause = shorten(maskFor(decoded.value)(unreadable))
+    if (job.cause !== cause)
+      yield* Effect.logWarning(
+        `the job ${JSON.stringify(id)} of the queue ${options.name} waits for a worker that can read it: ${cause}`
+      )
+    return waiting(cause)
+  }
+  const retry = retryOf(exit.cause)
+  if (attempts >= options.maxAttempts || retry === "never") return undefined
+  const delay = retry ?? (yield* options.retryDelay(attempts))
+  if (lacksRoom(database, exit.cause)) return { set: { cause: noRoom, waits: 1 }, ...dueIn(delay) }
+  const cause = textOfCause(unwrapped(exit.cause), decoded.value)
+  return { set: { cause }, unset: ["waits"], ...dueIn(delay) }
+})
+
+/** The job has just been claimed, so its last delivery is this one. */
+export const historyOf = ({ deliveries = 1, strikes = 0 }: Job): Poison.History => ({
+  crashes: deliveries - 1,
+  strikes
+})
+
+export const isSuspect = (job: Job): boolean => Poison.verdictOf(historyOf(job)) === "try alone"
+
+/** Why a job that has just been claimed is given up instead of started, if so. */
+export const refusalOf = (job: Job, { maxAttempts }: TakeOptions): string | undefined => {
+  const history = historyOf(job)
+  if (Poison.verdictOf(history) === "set aside") return Poison.causeOf(history)
+  return job.attempts > maxAttempts
+    ? "its last attempt had no outcome, because its worker ended or lost the database"
+    : undefined
+}
+
+const updateOf = ({ _id: id, claim }: Job, changes: Operators): SingleOperation => ({
+  _tag: "UpdateDocument",
+  collection,
+  id,
+  if: { claim: claim! },
+  ...changes
+})
+
+const withRelease = ({ unset = [], ...changes }: Operators): Operators => ({
+  ...changes,
+  unset: [...unset, "claim", "deliveries", "strikes", "worker"]
+})
+
+/** The writes that are conditional on a claim. */
+const makeWrites = (commit: Commit, host: Database["Service"]["host"]) => {
+  /** False if another worker has the job by now. */
+  const update = (job: Job, changes: Operators, ...more: Array<SingleOperation>) =>
+    commit({
+      checks: [],
+      operations: [updateOf(job, changes), ...more],
+      length: changes.set === undefined ? 0 : JSON.stringify(changes.set).length
+    }).pipe(
+      Effect.as(true),
+      Effect.catchIf(isObsolete, () => Effect.succeed(false))
+    )
+  const release = (job: Job, changes: Operators, ...more: Array<SingleOperation>) =>
+    update(job, withRelease(changes), ...more).pipe(
+      Effect.catch(({ message }) =>
+        WriteHold.unlessHeld(
+          host,
+          Effect.logWarning(`a job may run again, because its outcome was not stored: ${message}`)
+        )
+      ),
+      Effect.asVoid
+    )
+  /** After a failure, the next claim removes it. */
+  const remove = ({ _id: id, claim }: Job) => {
+    const deletion = { _tag: "DeleteDocument", collection, id, if: { claim: claim! } } as const
+    return Effect.ignore(commit({ checks: [], operations: [deletion], length: 0 }))
+  }
+  /** The job keeps its place in the queue, and what earlier crashes have counted against it. */
+  const undoClaim = (job: Job) =>
+    Effect.ignore(
+      update(job, {
+        set: { at: job.at, strikes: job.strikes ?? 0 },
+        inc: { attempts: -1, deliveries: -1 },
+        unset: ["claim", "worker"]
+      })
+    )
+  return { update, release, remove, undoClaim }
+}
+
+type Writes = ReturnType<typeof makeWrites>
+
+/** After a crash, each run of `onFailed` takes a strike, since it may be what ends the process. */
+const strikesMax = 4
+
+/** Marks the job as failed, in one commit with the writes of `onFailed` (WF88). Without `failure`, no attempt has run. */
+const giveUp = Effect.fnUntraced(function* (
+  { release, update }: Writes,
+  job: ClaimedJob,
+  options: TakeOptions,
+  failure?: Cause.Cause<unknown>
+) {
+  const { name, onFailed } = options
+  const cause = failure ? textOfCause(failure, job.decoded.value) : refusalOf(job, options)!
+  const andKey = job.key === undefined ? "" : ", and later jobs with its key wait for it"
+  const { element: payload, id } = itemOf(job)
+  const what = `the job ${JSON.stringify(id)} of the queue ${name}`
+  // A cause may quote the job.
+  const log = (line: string) =>
+    Effect.logError(
+      keepDefect(line, { cause: Cause.empty, service: name, payload: [job.decoded.value, payload] })
+    )
+  // A check reads this from the log line and from the stored cause (SIM30).
+  const isHandled = onFailed !== undefined && failure !== undefined && isDeliberate(failure)
+  const andHandler = isHandled ? ", and is left to onFailed" : ""
+  yield* log(
+    `${what} failed permanently, until an operator retries it${andHandler}${andKey}: ${cause}`
+  )
+  const attempts = failure ? job.attempts : Math.min(job.attempts - 1, options.maxAttempts)
+  // Once a job has ended, `at` is its end time, by which it is deleted.
+  const failed = (text: string) => ({
+    set: { state: "failed", cause: shorten(text), attempts },
+    unset: ["waits"],
+    ...dueIn(0)
+  })
+  if (onFailed === undefined) return yield* release(job, failed(cause))
+
+  const skip = (why: string) =>
+    Effect.andThen(
+      log(`onFailed of ${what} has had no effect; fix it, and retry the job: ${why}`),
+      release(job, failed(`onFailed has failed too; see the log. ${cause}`))
+    )
+  if (historyOf(job).strikes >= strikesMax) return yield* skip("its process has ended each time")
+  if (!failure) yield* Effect.ignore(update(job, { inc: { strikes: 1 } }))
+  const error = failure ? Cause.squash(failure) : new Error(cause)
+  const ending = updateOf(
+    job,
+    withRelease(failed(isHandled ? `handled by onFailed: ${cause}` : cause))
+  )
+  // A worker that stops here leaves the job claimed, so the next one gets here too.
+  yield* Effect.interruptible(
+    Effect.catchCause(onFailed({ ...job, attempts }, error, ending), (own) =>
+      skip(textOfCause(own, job.decoded.value))
+    )
+  )
+})
+
+export type Claims = Effect.Success<ReturnType<typeof makeClaims>>
+
+/** The writes of this node's workers. `commit` lets their outcomes and renewals share log entries. */
+export const makeClaims = Effect.fnUntraced(function* (
+  leaseMs: number,
+  commit: Commit,
+  nextPosition: () => number
+) {
+  const database = yield* Database
+  const { documents, host } = database
+  const random = yield* SecureRandom
+  const writes = makeWrites(commit, host)
+  const { release, remove, update } = writes
+  const { drop, hold, ...leases } = yield* makeLeases(leaseMs, (job) => update(job, dueIn(leaseMs)))
+
+  const holdClaimed = (before: Job, claim: string, version: number, sentMs: number) => {
+    const { attempts, deliveries = 0 } = before
+    return hold(
+      { ...before, claim, attempts: attempts + 1, deliveries: deliveries + 1 },
+      version,
+      sentMs
+    )
+  }
+
+  /** Leases up to `limit` of the earliest due jobs. Each must go to `finish` or `giveBack`. */
+  const claim = Effect.fnUntraced(function* (queue: string, limit: number) {
+    const [startMs, id] = [yield* monotonicMs, yield* random.ulid]
+    const { found = [], version } = yield* documents.execute({
+      _tag: "UpdateDocuments",
+      collection,
+      filter: { state: "pending", queue },
+      sort: earliestFirst,
+      // Matches only a job whose `at` is at or before the log time.
+      due: "at",
+      limit,
+      ...claimOf(id, leaseMs),
+      returning: "before"
+    })
+    return found.map(({ document }) => holdClaimed(document as Job, id, version, startMs))
+  })
+
+  /** The next job of a key goes behind all that are due, so that a long line holds up no other. */
+  const passOn = (key: string) =>
+    advance(key, { max: { at: dateOf(host!.current().time), position: nextPosition() } })
+
+  /** The lease is renewed while `onFailed` waits for the database. */
+  const fail = (
+    { decoded, job, renewedAtMs, rev }: Held,
+    options: TakeOptions,
+    cause?: Cause.Cause<unknown>
+  ) => {
+    const held = hold(job, rev, renewedAtMs, decoded)
+    return Effect.ensuring(
+      giveUp(writes, leases.jobOf(held), options, cause),
+      Effect.sync(() => drop(held))
+    )
+  }
+
+  const finish = Effect.fnUntraced(function* (
+    held: Held,
+    exit: Exit.Exit<unknown, unknown>,
+    options: TakeOptions
+  ) {
+    const { job } = held
+    if (held.isUnstarted) return yield* giveBack(held)
+    const failure = exit._tag === "Failure" ? unwrapped(exit.cause) : undefined
+    // Before the job frees its slot.
+    if (failure) yield* holdBack(documents, job, failure, options)
+    drop(held)
+    // It is withdrawn, or another worker's. No outcome would be stored, so none is logged.
+    if (held.lost.isOpen()) return
+    if (job.isWithdrawn === true || (failure && held.withdrawn.isOpen())) return yield* remove(job)
+    if (refusalOf(job, options) !== undefined) return yield* fail(held, options)
+    const outcome = yield* outcomeUpdate(database, exit, held, options)
+    if (outcome === undefined) return yield* fail(held, options, failure)
+    const next = !failure && job.key !== undefined ? [passOn(job.key)] : []
+    yield* release(job, outcome, ...next)
+  })
+
+  const giveBack = (held: Held) => {
+    drop(held)
+    return writes.undoClaim(held.job)
+  }
+
+  return { ...leases, update, claim, holdClaimed, newClaim: random.ulid, finish, giveBack }
+})
+
+/** Builds a function that makes the waiting jobs of a queue due, since a new worker may be able to read them. */
+export const makeWakeWaiting = Effect.gen(function* () {
+  const jobs = yield* open(Jobs)
+  return Effect.fnUntraced(
+    function* (queue: string) {
+      const filter = {
+        state: "pending",
+        queue,
+        waits: { $gt: 0 },
+        claim: { $exists: false }
+      } as const
+      const query = { filter, sort: earliestFirst }
+      const ids = yield* jobs.stream(query, { ...fromLocalReplica, limit: 1000 }).pipe(
+        Stream.map(({ document }) => document._id),
+        Stream.runCollect
+      )
+      for (const page of Arr.chunksOf(ids, idsPerFilterMax))
+        yield* jobs.updateAll(
+          { _id: { $in: page }, waits: filter.waits, claim: filter.claim },
+          { set: { waits: 0 }, ...dueIn(0) }
+        )
+    },
+    (writes) => Effect.ignore(writes)
+  )
+})

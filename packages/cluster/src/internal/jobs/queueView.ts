@@ -1,0 +1,108 @@
+/** This node's view of the jobs of one queue with lanes: which lanes have jobs, and which jobs have a claim. */
+import type { Documents, Found } from "@distri/core/database/protocol/Documents"
+import type { Change } from "@distri/store/watch/Change"
+import * as Effect from "effect/Effect"
+import { fromLocalReplica, type Job, Jobs } from "../storage/collections.ts"
+import { groupOf, Lanes } from "./pure/Lanes.ts"
+import type { LogClock } from "./logClock.ts"
+import { Mirror, readAll } from "./mirror.ts"
+
+const { collection } = Jobs
+const pageMax = 512
+
+/** For the index `claims`. */
+export const unclaimedIn = (queue: string) => ({ queue, claim: null, state: "pending" })
+
+export const claimedIn = (documents: Documents, queue: string) =>
+  readAll<Job>(documents, {
+    collection,
+    filter: { queue, claim: { $gt: "" } },
+    sort: ["claim", "state", "lane"].map((path) => [path, 1] as const)
+  })
+
+/** The lanes of up to `limit` unclaimed jobs, from the first lane above `after`. */
+export const lanesAfter = (documents: Documents, queue: string, after: string, limit: number) =>
+  Effect.map(
+    documents.read(
+      { collection, filter: { ...unclaimedIn(queue), lane: { $gt: after } }, sort: [["lane", 1]] },
+      { ...fromLocalReplica, limit }
+    ),
+    ({ found }) => [...new Set(found.map(({ document }) => (document as Job).lane!))]
+  )
+
+export const countByGroup = (
+  claimed: Iterable<Pick<Found<Job>, "document">>
+): ReadonlyMap<string, number> => {
+  const counts = new Map<string, number>()
+  for (const { document } of claimed) {
+    const group = groupOf(document.lane ?? "")
+    counts.set(group, (counts.get(group) ?? 0) + 1)
+  }
+  return counts
+}
+
+export class QueueView {
+  /** A job occupies a slot exactly while it has a claim (WF95). `seenMs` is that of the last renewal. */
+  readonly claimed = new Mirror<Job>()
+  readonly lanes = new Lanes()
+  /** Whether a pending job may lack a lane. */
+  mayLackLanes = true
+  readonly queue: string
+  private readonly clock: LogClock
+  private hasLanes = false
+
+  constructor(queue: string, clock: LogClock) {
+    this.queue = queue
+    this.clock = clock
+  }
+
+  /** Returns whether the change may allow another claim, or shortens a lease. */
+  apply({ after, before, id }: Change): boolean {
+    const [was, job] = [before?.document as Job | undefined, after?.document as Job | undefined]
+    if (job?.claim !== undefined) {
+      const isSameLease = was?.claim === job.claim && Number(was.at) === Number(job.at)
+      const known = isSameLease ? this.claimed.all.get(id) : undefined
+      this.claimed.set(
+        id,
+        { document: job, rev: after!.rev },
+        known?.seenMs ?? this.clock.monotonicMs()
+      )
+      return was?.claim !== job.claim
+    }
+    if (was?.claim !== undefined) {
+      this.claimed.set(id, undefined, 0)
+      if (was.lane !== undefined) this.lanes.wakeGroup(groupOf(was.lane))
+    }
+    if (job?.state !== "pending") return was?.claim !== undefined
+    if (job.lane === undefined) this.mayLackLanes = true
+    else this.lanes.wake(job.lane)
+    return true
+  }
+
+  invalidate(): void {
+    this.claimed.invalidate()
+    this.hasLanes = false
+    this.mayLackLanes = true
+  }
+
+  get isLoaded(): boolean {
+    return this.claimed.isLoaded && this.hasLanes
+  }
+
+  /** Reads about two jobs for each lane, however long it is. */
+  readonly load = Effect.fnUntraced(
+    { self: this },
+    function* (this: QueueView, documents: Documents) {
+      yield* this.claimed.load(claimedIn(documents, this.queue), (found) =>
+        this.claimed.set(found.document._id, found, this.clock.monotonicMs())
+      )
+      for (let [after, limit] = ["", 1]; ;) {
+        const lanes = yield* lanesAfter(documents, this.queue, after, limit)
+        if (lanes.length === 0) break
+        for (const lane of lanes) this.lanes.wake(lane)
+        ;[after, limit] = [lanes.at(-1)!, Math.min(2 * lanes.length, pageMax)]
+      }
+      this.hasLanes = true
+    }
+  )
+}

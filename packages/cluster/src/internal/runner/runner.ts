@@ -1,0 +1,158 @@
+/** Builds a runner: Effect's sharding and workflow engine, on Distri's storage and with Distri's guards. */
+import { CloudNode } from "@distri/core/cloud/CloudNode"
+import { Database } from "@distri/core/database/node/Database"
+import * as WriteHold from "@distri/core/unstable/database/node/writeHold"
+import { MessageStorage } from "effect/cluster/MessageStorage"
+import * as RunnerAddress from "effect/cluster/RunnerAddress"
+import * as RunnerHealth from "effect/cluster/RunnerHealth"
+import * as RunnerServer from "effect/cluster/RunnerServer"
+import { RunnerStorage } from "effect/cluster/RunnerStorage"
+import * as Sharding from "effect/cluster/Sharding"
+import * as ShardingConfig from "effect/cluster/ShardingConfig"
+import * as Effect from "effect/Effect"
+import * as Latch from "effect/Latch"
+import * as Layer from "effect/Layer"
+import * as Option from "effect/Option"
+import type * as Schema from "effect/Schema"
+import { WorkflowEngine } from "effect/workflow/WorkflowEngine"
+import * as Collections from "../storage/collections.ts"
+import * as EntityEngine from "../legacy/seam.ts"
+import * as ExactValues from "../entities/exactValues.ts"
+import { withoutLostJobs } from "../jobs/consumer.ts"
+import * as JobRetention from "../jobs/retention.ts"
+import * as Queues from "../jobs/queueStore.ts"
+import * as JournalEngine from "../workflows/engine.ts"
+import * as JournalOperator from "../workflows/operator.ts"
+import * as JournalRetention from "../workflows/retention.ts"
+import * as Scheduler from "../workflows/scheduler.ts"
+import * as JournalStore from "../workflows/store.ts"
+import * as Clients from "../entities/clients.ts"
+import * as Cron from "../entities/cron.ts"
+import * as Deletion from "../entities/deletion.ts"
+import * as Entities from "../entities/entities.ts"
+import * as MessageReads from "../entities/messageReads.ts"
+import * as Messages from "../entities/messageStorage.ts"
+import * as StoredReplies from "../entities/storedReplies.ts"
+import * as Transport from "../entities/transport.ts"
+import * as Operator from "../operator/handlers.ts"
+import { makeCheckQuota } from "../storage/quota.ts"
+import * as Retention from "./retention.ts"
+import * as DistriRunnerStorage from "../leases/runnerStorage.ts"
+import { Blocks, makeBlocks } from "../transact/work.ts"
+import * as Trials from "../leases/trials.ts"
+
+export interface Settings {
+  readonly leaseMs: number
+  readonly bytesMax: number
+  readonly keepMs: number
+  readonly sharding: ShardingConfig.ShardingConfig["Service"]
+}
+
+/** Never completes, so it loses every race. */
+const warnWhileWaiting = Effect.logWarning(
+  "entities and workflows wait until the database accepts writes; check that a majority of the nodes runs"
+).pipe(Effect.delay("10 seconds"), Effect.forever)
+
+export const makeParts = Effect.fnUntraced(function* ({
+  bytesMax,
+  keepMs,
+  leaseMs
+}: Omit<Settings, "sharding">) {
+  yield* Effect.raceFirst(Collections.createAll, warnWhileWaiting)
+  const checkQuota = yield* makeCheckQuota(bytesMax, keepMs < Infinity)
+  const { ownership, storage: runnerStorage } = yield* DistriRunnerStorage.make(leaseMs)
+  const trials = yield* Trials.make(leaseMs)
+  const reads = yield* MessageReads.make
+  const store = yield* JournalStore.make
+  const entityEngine = yield* EntityEngine.make({ ownership, reads, store })
+  const entities = entityEngine.entities(Entities.make(ownership))
+  const journalRetention = yield* JournalRetention.make(store)
+  const retention = entityEngine.retention(journalRetention)
+  const shared = {
+    checkQuota,
+    ownership,
+    entities,
+    trials,
+    reads,
+    store,
+    retention,
+    entityEngine,
+    queueSchemas: new Map<string, Schema.Top>(),
+    deletion: yield* Deletion.make(retention),
+    jobRetention: yield* JobRetention.make(retention)
+  }
+  const messages = yield* Messages.make(shared)
+  const storage = yield* entityEngine.storage(messages.storage)
+  const queues = yield* Queues.make({ ...shared, leaseMs })
+  const cron = yield* Cron.make(ownership)
+  return { ...shared, journalRetention, runnerStorage, messages, storage, queues, cron }
+})
+
+export const make = Effect.fnUntraced(function* (settings: Settings) {
+  const parts = yield* makeParts(settings)
+  const { cron, entities, entityEngine, messages, queues, runnerStorage, storage, store } = parts
+  const { assignedShardGroups: shardGroups, entityTerminationTimeout: stopTimeout } =
+    settings.sharding
+  const scheduler = yield* Scheduler.make(store, { ...parts, ...settings, stopTimeout })
+  const engine = Layer.provide(
+    Layer.effect(WorkflowEngine, WorkflowEngine.useSync(withoutLostJobs)),
+    entityEngine.layer(JournalEngine.make({ ...parts, scheduler, shardGroups }))
+  )
+  // Effect first calls `getRunners` after this runner has registered and received its machine id, which makes
+  // message ids unique.
+  const registered = Latch.makeUnsafe()
+  // A move refuses the registration, and all messages. Effect repeats the registration until the move is cancelled.
+  const run = Effect.runForkWith(yield* Effect.context<never>())
+  WriteHold.onChange((yield* Database).host!, () => run(registered.open))
+  const pollRunners = yield* DistriRunnerStorage.asLongPoll(runnerStorage.getRunners)
+  const getRunners = Effect.tap(pollRunners, registered.open)
+
+  const start = Effect.gen(function* () {
+    const { getSnowflake, pollStorage, registerSingleton } = yield* Sharding.Sharding
+    const pollOnWork = Effect.all([messages.hasWork.await, messages.hasWork.close, pollStorage])
+    yield* Effect.forkScoped(Effect.forever(pollOnWork, { disableYield: true }))
+    yield* Effect.raceFirst(registered.await, warnWhileWaiting)
+    const retention = yield* Retention.make({ ...parts, ...settings })
+    // A group that has a runner. If nodes choose different ones, each deletes what is due, which does no harm.
+    const groups = settings.sharding.assignedShardGroups
+    const shardGroup = groups.includes("default") ? "default" : groups[0]
+    yield* registerSingleton("distri/retention", retention, { shardGroup })
+    const ofQueues = { queueNames: queues.names, controller: queues.flow.controller }
+    const forOperator = { ...parts, ...settings, ...ofQueues, nextId: getSnowflake }
+    const ofJournal = yield* JournalOperator.make(
+      store,
+      parts.journalRetention,
+      scheduler.definitions
+    )
+    const runs = yield* entityEngine.operator(ofJournal, forOperator)
+    yield* Operator.start(forOperator, cron.skipCount, runs)
+  })
+
+  const guardSharding = (sharding: Sharding.Sharding["Service"]) => ({
+    ...sharding,
+    ...Clients.guard(sharding, parts),
+    registerEntity: entities.register(sharding, cron)
+  })
+  const layer = Layer.effectDiscard(start).pipe(
+    Layer.provideMerge([engine, ExactValues.layerQueues(queues.store, parts.queueSchemas)]),
+    Layer.provideMerge(Layer.succeed(Blocks, yield* makeBlocks(parts.ownership))),
+    Layer.provideMerge(Layer.effect(Sharding.Sharding, Sharding.Sharding.useSync(guardSharding))),
+    Layer.provide(RunnerServer.layer),
+    Layer.provideMerge(Sharding.layer),
+    Layer.provideMerge(StoredReplies.layer(parts.reads, messages.awaitEnd)),
+    Layer.provideMerge(Layer.succeed(MessageStorage, storage)),
+    Layer.provide([
+      Layer.succeed(RunnerStorage, { ...runnerStorage, getRunners }),
+      // The lease is the health check: no other runner could take a shard before the lease has expired.
+      RunnerHealth.layerNoop,
+      Transport.layer,
+      ShardingConfig.layer({
+        ...settings.sharding,
+        // The host of a runner's address is the node's name. The port is unused.
+        runnerAddress: Option.some(RunnerAddress.make((yield* CloudNode).node, 0)),
+        shardLockExpiration: settings.leaseMs
+      })
+    ])
+  )
+  return { layer, operationsOfOffer: queues.operationsOfOffer, queueSchemas: parts.queueSchemas }
+})

@@ -1,0 +1,102 @@
+/** Decides which ended runs shrink when space is short (WF50), and which are deleted after `keepFinished` (WF10). */
+import type { Database } from "@distri/core/database/node/Database"
+import type { Found } from "@distri/core/database/protocol/Documents"
+import type { Fields } from "@distri/store/value/Value"
+import * as Effect from "effect/Effect"
+import * as Sweep from "../storage/sweep.ts"
+import { oldestOpenMs } from "./census.ts"
+import * as Removal from "./removal.ts"
+import { type EndState, endStates, expand, storedStatesOf } from "./shrunk.ts"
+import * as Store from "./store.ts"
+
+type Run = Store.Run
+type Page = ReadonlyArray<Found<Run>>
+
+/** On PostgreSQL, concurrent reads share a round trip. */
+const together = { concurrency: 100 }
+
+export const parentsOf = ({ parents }: Run) => parents.map((parent) => parent.replace("-", ""))
+
+/** An operator can retry a failed run while it has its journal. */
+const mayBeReplayed = (run: Run | undefined) =>
+  run !== undefined && (run.ended === undefined || (run.state === "failed" && !run.isShrunk))
+
+export type Retention = Effect.Success<ReturnType<typeof make>>
+
+const rangeOf = <E>(state: string, visit: (page: Page) => Effect.Effect<number, E>) =>
+  ({
+    collection: Store.runs,
+    filter: { state },
+    order: ["at"],
+    visit: (page) => visit(page.map(({ document, rev }) => ({ document: expand(document), rev })))
+  }) satisfies Sweep.Range<Fields, E>
+
+const endedRanges = <E>(visit: (page: Page) => Effect.Effect<number, E>) =>
+  endStates.flatMap(storedStatesOf).map((state) => rangeOf(state, visit))
+
+export const make = Effect.fnUntraced(function* (store: Store.Store) {
+  const { deleteOrphan, deleteRuns, shrinkRuns } = yield* Removal.make
+  const oldestOpen = yield* oldestOpenMs
+  const getRun = (id: string) => Effect.map(store.getRun(id), (found) => found?.document)
+
+  /** Whether no ancestor could ask for the run again. A failed parent can be retried while its own parents keep it. */
+  const isFree = Effect.fnUntraced(function* (run: Run, beforeMs: number) {
+    const ancestors = new Set(parentsOf(run))
+    for (const id of ancestors) {
+      const ancestor = yield* getRun(id)
+      if (ancestor === undefined) continue
+      if (ancestor.ended === undefined || ancestor.at >= beforeMs) return false
+      if (mayBeReplayed(ancestor)) parentsOf(ancestor).forEach((next) => ancestors.add(next))
+    }
+    return true
+  })
+  const deleteFree = (page: Page, beforeMs: number) =>
+    Effect.flatMap(
+      Effect.filter(page, ({ document }) => isFree(document, beforeMs), together),
+      deleteRuns
+    )
+  const deleteOrphans = (page: Page) =>
+    Effect.map(Effect.filter(page, deleteOrphan, together), ({ length }) => length)
+
+  /** A parent needs only the result of its child. But it gets past a failed one only if that is retried. */
+  const mayShrink = ({ document: run }: Found<Run>) =>
+    run.state === "failed"
+      ? Effect.map(Effect.forEach(parentsOf(run), getRun), (all) => !all.some(mayBeReplayed))
+      : Effect.succeed(true)
+  const shrinkFree = (page: Page) =>
+    Effect.flatMap(Effect.filter(page, mayShrink, together), shrinkRuns)
+
+  const sweepsByWorkflow = new Map<string, Sweep.Sweep>()
+  const makeSweep = Effect.provideContext(Sweep.make, yield* Effect.context<Database>())
+
+  return {
+    deleteRuns,
+    toShrink: (state: EndState) => rangeOf(state, shrinkFree),
+    toDelete: (beforeMs: number) => [
+      ...endedRanges((page) => deleteFree(page, beforeMs)),
+      rangeOf("orphan", deleteOrphans)
+    ],
+    /** For `MessageRetention`: deletes the runs of one workflow, and returns how many. */
+    deleteExpired: Effect.fnUntraced(function* (beforeMs: number, workflow: string) {
+      const sweep = sweepsByWorkflow.get(workflow) ?? (yield* makeSweep)
+      sweepsByWorkflow.set(workflow, sweep)
+      let deleted = 0
+      const visit = Effect.fnUntraced(function* (page: Page) {
+        const own = page.filter(({ document }) => document.workflow === workflow)
+        const count = yield* deleteFree(own, beforeMs)
+        deleted += count
+        return count
+      })
+      for (const range of endedRanges(visit)) yield* sweep(range, { beforeMs, hasNews: true })
+      return deleted
+    }),
+    /** As `RunTable.replayTest`, but it reads only the runs that it is asked about. */
+    replayTest: Effect.map(
+      Effect.cached(oldestOpen),
+      (oldest) => (run: string | null | undefined, endedMs: number) => {
+        if (run === undefined) return Effect.map(oldest, (ms) => ms <= endedMs)
+        return run === null ? Effect.succeed(false) : Effect.map(getRun(run), mayBeReplayed)
+      }
+    )
+  }
+})
