@@ -4,6 +4,7 @@
  *
  * **Gotcha**: time does not wait for a socket, a file or WebCrypto. A test that uses them needs `it.live`.
  */
+import { loadLazyModules } from "@distri/core/unstable/lazyModule"
 import { assert, it } from "@effect/vitest"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -57,6 +58,7 @@ class Kernel extends SimKernel {
 }
 
 const run = Effect.fnUntraced(function* (test: Test) {
+  yield* loadLazyModules
   const kernel = new Kernel({ interleaving: undefined, budget: defaultBudget, realNowMs: () => 0 })
   let difference: string | undefined
   const services = Context.make(EffectRandom.Random, simRandom(new Random(seed, "test"))).pipe(

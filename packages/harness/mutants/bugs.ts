@@ -411,11 +411,7 @@ export const workflowBugs = {
     "["
   ]),
   /** A run moves without the signals that it has got. */
-  moveWithoutSignals: bug("WF42", [
-    "cluster/src/internal/legacy/conversion.ts",
-    "...signals, ",
-    ""
-  ])
+  moveWithoutSignals: bug("WF42", ["cluster/src/internal/legacy/conversion.ts", "...signals, ", ""])
 }
 
 /** In the log archive. */

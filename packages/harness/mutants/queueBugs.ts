@@ -17,7 +17,7 @@ export const queueBugs = {
   /** Each claim begins with the first group. */
   turnsForgotten: bug("WF97", [
     "cluster/src/internal/jobs/claims.ts",
-    "last.document.turns ?? []",
-    "[]"
+    "turns: last.document.turns ?? []",
+    "turns: []"
   ])
 }

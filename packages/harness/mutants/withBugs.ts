@@ -10,6 +10,8 @@
  *
  * **Gotcha**: until `load` ends, every `import()` of the process gets the bugs. Do not use it in concurrent tests.
  */
+import { loadLazyModules } from "@distri/core/unstable/lazyModule"
+import * as Effect from "effect/Effect"
 import { readFileSync } from "node:fs"
 import { registerHooks } from "node:module"
 import { fileURLToPath } from "node:url"
@@ -50,18 +52,22 @@ export const withBugs = async <A>(
       return { ...next(url, context), ...(source !== undefined && { source }) }
     }
   })
-  return load().finally(() => hooks.deregister())
+  return load()
+    .then((module) => Effect.runPromise(Effect.as(loadLazyModules, module)))
+    .finally(() => hooks.deregister())
 }
 
 type Resolve = (specifier: string, parentURL: string) => string
 
 const ownImport = /^(?:import|export) (?!type )(?:[\w\s{},*$]+ from )?"((?:\.|@distri\/)[^"]+)"/gm
+const lazyImport = /lazyModule\(\(\) => import\("([^"]+)"/g
 const imports = new Map<string, ReadonlyArray<string>>()
 
 /** The modules of this repository that the one at `url` imports. Lint forbids cycles among them. */
 const importsOf = (url: string, resolve: Resolve): ReadonlyArray<string> => {
   if (!imports.has(url)) {
-    const found = [...readFileSync(new URL(url), "utf8").matchAll(ownImport)]
+    const source = readFileSync(new URL(url), "utf8")
+    const found = [...source.matchAll(ownImport), ...source.matchAll(lazyImport)]
     imports.set(
       url,
       found.map(([, specifier]) => resolve(specifier!, url))

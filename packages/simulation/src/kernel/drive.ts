@@ -14,6 +14,7 @@ import nodeCrypto from "node:crypto"
 import { syncBuiltinESMExports } from "node:module"
 import timers from "node:timers"
 import { watchGlobals } from "@distri/core/unstable/functions/queries/ImpureQueries"
+import { loadLazyModules } from "@distri/core/unstable/lazyModule"
 import * as Effect from "effect/Effect"
 import { forgetThreads, threadReplacements } from "./native/threadCode.ts"
 import { OnAdvance, OnNativeWait } from "./OnAdvance.ts"
@@ -130,7 +131,7 @@ export const drive = <A>(kernel: SimKernel, steps: Steps<A>): Effect.Effect<A> =
     return fiber.cache.scheduler.executionMode === "sync"
       ? Effect.sync(() => withSynchronousDigest(() => runWithoutTurns(steps)))
       : Effect.acquireUseRelease(
-          replacePlatform,
+          Effect.andThen(loadLazyModules, replacePlatform),
           () => Effect.promise((signal) => runTurns(kernel, steps, signal)),
           () => Effect.map(restorePlatform, () => forgetThreads(kernel))
         )

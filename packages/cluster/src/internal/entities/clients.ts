@@ -15,7 +15,7 @@ import * as Option from "effect/Option"
 import type * as Rpc from "effect/rpc/Rpc"
 import { CurrentHeaders } from "effect/rpc/RpcClient"
 import * as Stream from "effect/Stream"
-import type { EntityEngine } from "../legacy/seam.ts"
+import type { RunMessages } from "./runMessages.ts"
 import * as ExactValues from "./exactValues.ts"
 import { reportIfRaced } from "../workflows/races.ts"
 import { asPartOfRun } from "../workflows/replay.ts"
@@ -25,7 +25,7 @@ import { suspendIfUnreadable } from "./unreadable.ts"
 interface Options {
   readonly entities: Entities
   readonly storage: MessageStorage["Service"]
-  readonly entityEngine: EntityEngine
+  readonly entityEngine: RunMessages
 }
 
 type Call = Effect.Effect<unknown, unknown> | Stream.Stream<unknown, unknown>

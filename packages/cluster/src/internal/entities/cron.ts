@@ -18,7 +18,13 @@ import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import { ShardLost } from "../../ClusterError.ts"
-import { fromLocalReplica, open, Replies, Requests, retryTransient } from "../storage/collections.ts"
+import {
+  fromLocalReplica,
+  open,
+  Replies,
+  Requests,
+  retryTransient
+} from "../storage/collections.ts"
 import { cronPrefix } from "../storage/effectInternals.ts"
 import { dateOf, hashOf, hashOfWrites } from "../storage/envelopes.ts"
 import type { Ownership } from "../leases/runnerStorage.ts"

@@ -3,7 +3,13 @@ import type { Found } from "@distri/core/database/protocol/Documents"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as FiberSet from "effect/FiberSet"
-import { fromLocalReplica, open, type Request, Requests, retryTransient } from "../storage/collections.ts"
+import {
+  fromLocalReplica,
+  open,
+  type Request,
+  Requests,
+  retryTransient
+} from "../storage/collections.ts"
 import { cronPrefix } from "../storage/effectInternals.ts"
 import { dateOf } from "../storage/envelopes.ts"
 import * as CronOrder from "./pure/CronOrder.ts"

@@ -1,20 +1,14 @@
 /**
- * Makes jobs and messages carry a value as a call does (FN30). Effect derives their JSON from the
+ * Makes messages carry a value as a call does (FN30). Effect derives their JSON from the
  * schemas of a definition, so it is given a copy of each definition, with `exactJson` in the place of its schemas.
  * The storage and the transport keep the marks of that JSON.
  */
 import { exactJson } from "@distri/core/rpc/codec/exactJson"
-import * as JsonMarks from "@distri/core/rpc/codec/jsonMarks"
 import type * as Entity from "effect/cluster/Entity"
-import * as Effect from "effect/Effect"
 import { memoize } from "effect/Function"
-import * as Layer from "effect/Layer"
-import * as PersistedQueue from "effect/persistence/PersistedQueue"
 import type * as Rpc from "effect/rpc/Rpc"
 import * as RpcSchema from "effect/rpc/RpcSchema"
-import * as Schema from "effect/Schema"
 import { workflowPrefix } from "../storage/effectInternals.ts"
-import { withCurrentJob } from "../jobs/consumer.ts"
 
 export const copy = <A extends object>(definition: A, changes: object): A =>
   Object.assign(Object.create(Object.getPrototypeOf(definition)), definition, changes)
@@ -43,31 +37,3 @@ export const entity = memoize((given: Entity.Any): Entity.Any => {
   )
   return copy(given, { protocol: Object.create(given.protocol, { requests: { value: requests } }) })
 }) as <E extends object>(given: E) => E
-
-type Store = PersistedQueue.PersistedQueueStore["Service"]
-
-/** The factory, and its store. A program that takes from the store itself gets JSON without marks. */
-export const layerQueues = (store: Store, schemas: Map<string, Schema.Top>) =>
-  Layer.merge(
-    Layer.effect(
-      PersistedQueue.PersistedQueueFactory,
-      PersistedQueue.makeFactory.pipe(
-        Effect.provideService(PersistedQueue.PersistedQueueStore, store),
-        Effect.map((factory) => ({
-          make: (options) => {
-            schemas.set(options.name, Schema.make(options.schema.ast))
-            const schema = exactJson(options.schema) as unknown as typeof options.schema
-            return Effect.map(factory.make({ ...options, schema }), withCurrentJob)
-          }
-        }))
-      )
-    ),
-    Layer.succeed(PersistedQueue.PersistedQueueStore, {
-      ...store,
-      take: (options) =>
-        Effect.map(store.take(options), (job) => ({
-          ...job,
-          element: JsonMarks.withoutMarks(job.element)
-        }))
-    })
-  )

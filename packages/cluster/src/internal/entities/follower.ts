@@ -5,7 +5,13 @@ import type { Fields } from "@distri/store/value/Value"
 import * as Effect from "effect/Effect"
 import * as Semaphore from "effect/Semaphore"
 import * as Stream from "effect/Stream"
-import { fromLocalReplica, open, type Request, Requests, retryTransient } from "../storage/collections.ts"
+import {
+  fromLocalReplica,
+  open,
+  type Request,
+  Requests,
+  retryTransient
+} from "../storage/collections.ts"
 
 export interface Change {
   readonly request: Request

@@ -30,7 +30,6 @@ import {
   toJson
 } from "../storage/collections.ts"
 import { currentInstance, entityOfInstance } from "../storage/currentWork.ts"
-import type { Retention } from "../legacy/seam.ts"
 import { cronPrefix, workflowPrefix } from "../storage/effectInternals.ts"
 import { hashOf, hashOfEntity, timeOf } from "../storage/envelopes.ts"
 import * as GroupCommit from "../storage/groupCommit.ts"
@@ -52,7 +51,9 @@ export interface Options extends Screening.Options {
   readonly reads: MessageReads
   readonly deletion: Deletion
   readonly checkQuota: CheckQuota
-  readonly retention: Retention
+  readonly retention: {
+    readonly deleteExpired: (beforeMs: number, workflow: string) => Effect.Effect<number, Error>
+  }
 }
 
 export type Messages = Effect.Success<ReturnType<typeof make>>

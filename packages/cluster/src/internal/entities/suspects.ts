@@ -8,7 +8,7 @@ import { Database } from "@distri/core/database/node/Database"
 import * as Effect from "effect/Effect"
 import * as FiberSet from "effect/FiberSet"
 import type { Request } from "../storage/collections.ts"
-import type { EntityEngine } from "../legacy/seam.ts"
+import type { RunMessages } from "./runMessages.ts"
 import type { Inbox, Pending } from "./pure/Inbox.ts"
 import * as Poison from "../leases/pure/Poison.ts"
 import type { Ownership } from "../leases/runnerStorage.ts"
@@ -16,7 +16,7 @@ import type { Trials } from "../leases/trials.ts"
 import { updatePending } from "./requestUpdates.ts"
 
 export interface Options {
-  readonly entityEngine: EntityEngine
+  readonly entityEngine: RunMessages
   readonly ownership: Ownership
   readonly trials: Trials
 }

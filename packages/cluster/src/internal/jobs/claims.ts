@@ -1,231 +1,374 @@
 /**
- * Claims the jobs of one queue with lanes, within its limits (WF95, WF96).
+ * Finds the jobs of a queue that this node may start, and claims them. A claim leases a job: it writes a new random
+ * `claim` into the job, and sets its due time to the end of the lease.
  *
- * A node plans a claim on its replica, and commits it on condition that the queue's `claims` document has not changed.
- * Every such claim changes that document. So a plan that commits has counted all earlier claims, and whatever else has
- * happened since can only have made more room.
+ * `pure/Planner.ts` chooses the jobs on this node's replica. Without limits, groups and priorities, its plan would
+ * always be the earliest due jobs. The database then chooses those itself, in one write that cannot conflict.
+ *
+ * A worker looks for a pause after its claim has committed, so no claim that follows a pause starts a job (WF99).
  */
+import { CloudNode } from "@distri/core/cloud/CloudNode"
+import { Database } from "@distri/core/database/node/Database"
 import type { ReadError, WriteError } from "@distri/core/database/protocol/DatabaseError"
 import type { Found } from "@distri/core/database/protocol/Documents"
 import type { SingleOperation } from "@distri/store/command/Command"
+import type { Fields } from "@distri/store/value/Value"
+import type { Change } from "@distri/store/watch/Change"
+import * as Clock from "effect/Clock"
+import { SecureRandom } from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
-import { hasReason, ignoreObsolete, type Job, Jobs } from "../storage/collections.ts"
-import { claimOf, type Claims, isSuspect } from "./outcomes.ts"
+import * as Latch from "effect/Latch"
+import {
+  createIndex,
+  fromLocalReplica,
+  hasIndex,
+  type Job,
+  jobIndexes,
+  Jobs,
+  retryTransient
+} from "../storage/collections.ts"
+import { dateOf } from "../storage/envelopes.ts"
+import { follow } from "./changes.ts"
+import type { Consumer } from "./consumer.ts"
+import { type Control, Controls } from "./controls.ts"
+import * as ControlsView from "./controlsView.ts"
 import type { Held } from "./leases.ts"
+import { Ledger } from "./ledger.ts"
+import type { Outcomes } from "./outcomes.ts"
+import * as Policy from "./policy.ts"
 import * as Contention from "./pure/Contention.ts"
-import { groupOf, priorities, priorityOf } from "./pure/Lanes.ts"
-import * as Rate from "./pure/Rate.ts"
-import { claimsIdOf, type Control, Controls, historyOf, type Limits } from "./controls.ts"
-import type { Controller } from "./controlsView.ts"
-import * as Plan from "./pure/Planner.ts"
-import { type Policy, ratesOf } from "./policy.ts"
-import { countByGroup, type QueueView } from "./queueView.ts"
+import { groupOf } from "./pure/Lanes.ts"
+import * as Planner from "./pure/Planner.ts"
+import { lanesAfter, QueueView } from "./queueView.ts"
+import { dueIn, earliestFirst } from "./stored.ts"
 import * as Upkeep from "./upkeep.ts"
 
-const { collection } = Controls
-const operationsMax = 100
-/** A group's history expires by log time, which may be this far ahead (RL24). */
-const expiryMarginMs = 60_000
-const isConflict = hasReason("RevisionMismatch", "DocumentNotFound")
+const { collection } = Jobs
+const jobsPerFilterMax = 500
+/** The pause before another claim, if this node's clock is ahead of the log's. */
+const aheadPauseMs = 50
+/** A worker does not wait longer for its replica. It gives its job back instead. */
+const behindMaxMs = 2000
 
-export interface Parts {
-  readonly name: string
+type Failure = ReadError | WriteError
+type Planned = Planner.Job & Found<Job>
+
+interface Node {
   /** The name of this node. */
   readonly self: string
   readonly leaseMs: number
-  readonly controller: Controller
-  readonly claims: Claims
-  readonly view: QueueView
-  readonly policy: Policy
-  /** The group of a job that was offered without one. */
-  readonly groupOfJob: (job: Job) => Effect.Effect<string | undefined>
+  readonly database: Database["Service"]
+  readonly controller: ControlsView.Controller
+  readonly hold: Outcomes["hold"]
+  readonly newClaim: SecureRandom["Service"]["ulid"]
 }
 
-/** The next jobs that the limits allow. Without any, ask again after a change, or after `waitMs`. */
+/** The next jobs that may start. Without any, ask again after `changed` opens, or after `waitMs`. */
 export interface Candidates {
   readonly ids: ReadonlyArray<string>
   readonly waitMs: number
-  /** Takes the first `count` jobs, or none if another node has been first. */
-  readonly claim: (count: number) => Effect.Effect<ReadonlyArray<Held>, ReadError | WriteError>
+  /** Whether the queue has at least as many due jobs as the caller wanted to see. */
+  readonly isBacklog?: boolean
+  /** Takes up to `count` jobs, or none if another node was faster. Each must go to `finish` or `giveBack`. */
+  readonly claim: (count: number) => Effect.Effect<ReadonlyArray<Held>, Failure>
 }
 
-const waitFor = (waitMs: number): Candidates => ({
-  ids: [],
-  waitMs,
-  claim: () => Effect.succeed([])
-})
+const noJobs = Effect.succeed([])
+const waitFor = (waitMs: number): Candidates => ({ ids: [], waitMs, claim: () => noJobs })
 
-export class LaneClaims {
-  readonly parts: Parts
-  /** The most jobs in one claim. Each is an operation, and so is each group with a rate. */
-  readonly jobsMax: number
-  private readonly window: Rate.StartWindow
+export class QueueClaims {
+  /** Opens when a claim may have become possible. */
+  readonly changed = Latch.makeUnsafe()
+  readonly name: string
+  readonly queue: string
+  private readonly node: Node
+  private consumer: Consumer = {}
+  private isPrepared = false
+  /** Present once the consumer has flow control, or this node has seen a job with a lane. */
+  private view: QueueView | undefined
+  private ledger: Ledger | undefined
+  private hasSeenLane = false
+  /** Without lanes: a job that is due before this time opens `changed`. */
+  private sleepsUntilMs = 0
+  private wasEarly = false
 
-  constructor(parts: Parts) {
-    this.parts = parts
-    const hasGroupRates = parts.policy.groupLimits.rates.length > 0
-    this.jobsMax = Math.floor((operationsMax - 1) / (hasGroupRates ? 2 : 1))
-    this.window = new Rate.StartWindow(ratesOf(parts.policy))
+  constructor(node: Node, name: string, queue: string) {
+    this.node = node
+    this.name = name
+    this.queue = queue
   }
 
-  readonly next = Effect.fnUntraced({ self: this }, function* (this: LaneClaims, wanted: number) {
-    const { controller, leaseMs, policy, self, view } = this.parts
-    const { documents, view: controls } = controller
-    const { clock } = controls
-    const last = controls.claimsOf(view.queue)!
-    const turnMs = Contention.waitMsOf(last.document, self, clock.monotonicMs() - last.seenMs)
-    if (turnMs > 0) return waitFor(turnMs)
-    const { nextMs, revocations } = Upkeep.findLapsed(view, clock, leaseMs)
-    if (revocations.length > 0) {
-      yield* Effect.andThen(Upkeep.revoke(documents, revocations), controller.catchUp)
-      return waitFor(0)
+  /** A worker of Effect's `PersistedQueue` has no policy, and follows that of the node's consumer. */
+  use(consumer: Consumer): void {
+    if (consumer.policy === undefined || consumer.policy === this.consumer.policy) return
+    this.consumer = consumer
+    this.isPrepared = false
+  }
+
+  /** For `idle` workers. The caller wants to see `backlog` jobs, to share them with other nodes. */
+  next(idle: number, backlog: number): Effect.Effect<Candidates, Failure> {
+    this.sleepsUntilMs = 0
+    if (!this.isReady) return Effect.as(this.prepare(), waitFor(0))
+    if (this.stoppedMs > 0) return Effect.succeed(waitFor(this.stoppedMs))
+    if (this.ledger === undefined) return this.nextEarliest(backlog)
+    return this.nextPlanned(idle, Math.min(backlog, this.ledger.jobsMax))
+  }
+
+  /** Waits until this node knows of every pause before the claim of `held`. */
+  awaitClaim({ rev }: Held): Effect.Effect<void> {
+    const { awaitVersion, isAt } = this.node.controller
+    return isAt(rev) ? Effect.void : Effect.ignore(Effect.timeout(awaitVersion(rev), behindMaxMs))
+  }
+
+  /** Ask this right before the handler starts. */
+  mayStart({ job: { lane }, mayStart, rev }: Held): Effect.Effect<boolean> {
+    const { isAt, view } = this.node.controller
+    const isStopped =
+      this.stoppedMs > 0 || (lane !== undefined && view.stoppedMs(groupOf(lane)) > 0)
+    if (isStopped || !isAt(rev)) return Effect.succeed(false)
+    return mayStart?.() ?? Effect.succeed(true)
+  }
+
+  onJobChange(change: Change, { lane }: Job): void {
+    const isFirstLane = lane !== undefined && !this.hasSeenLane
+    if (isFirstLane) this.hasSeenLane = true
+    const job = change.after?.document as Job | undefined
+    // Release 0.1.0 adds a job without `at`, which the next change of the same entry sets (WF48).
+    const isEarlier = job?.state === "pending" && Number(job.at) < this.sleepsUntilMs
+    if (this.view?.apply(change) === true || isFirstLane || isEarlier) this.changed.openUnsafe()
+  }
+
+  /** `stopped` is the scope of a pause or hold that has changed. */
+  onControlChange(stopped: string | undefined): void {
+    if (stopped !== undefined) this.view?.lanes.wakeGroup(stopped)
+    this.changed.openUnsafe()
+  }
+
+  onMissed(): void {
+    this.isPrepared = false
+    this.view?.invalidate()
+  }
+
+  private get isReady(): boolean {
+    const { view: controls } = this.node.controller
+    if (!this.isPrepared || !controls.mirror.isLoaded) return false
+    if (this.ledger === undefined) return !this.hasSeenLane
+    return this.view!.isLoaded && controls.claimsOf(this.queue) !== undefined
+  }
+
+  private get stoppedMs(): number {
+    return this.node.controller.view.stoppedMs(this.queue)
+  }
+
+  private readonly prepare = Effect.fnUntraced({ self: this }, function* (this: QueueClaims) {
+    const { consumer, name, queue } = this
+    const { controller, database } = this.node
+    const { policy = Policy.none } = consumer
+    yield* controller.awaitVersion(0)
+    if (hasIndex(database, jobIndexes.claims))
+      this.hasSeenLane ||= (yield* lanesAfter(database.documents, queue, "", 1)).length > 0
+    const hasLanes = this.hasSeenLane || Policy.needsLanes(policy)
+    if (hasLanes) yield* createIndexes(database)
+    if (hasLanes || controller.view.claimsOf(queue) !== undefined)
+      yield* Upkeep.declare(controller, name, consumer.policy)
+    if (hasLanes) {
+      const view = (this.view ??= new QueueView(queue, controller.view.clock))
+      yield* Effect.andThen(controller.catchUp, view.load(database.documents))
+      this.ledger = new Ledger({ controller, name, view, policy })
     }
-    if (view.mayLackLanes) {
-      view.mayLackLanes = false
-      yield* Upkeep.assignLanes(documents, this.parts).pipe(
-        Effect.onError(() => Effect.sync(() => void (view.mayLackLanes = true)))
-      )
-    }
-    const room = controls.roomOf(view.queue, policy.limits, view.claimed.all.size)
-    if (room.jobs === 0) return waitFor(Math.min(room.waitMs, nextMs))
-    view.lanes.wakeUntil(clock.now())
-    const turns = last.document.turns ?? []
-    const plan = yield* Plan.make(
-      { documents, controls, view, groupLimits: policy.groupLimits, turns },
-      Math.min(wanted, room.jobs, this.jobsMax)
-    )
-    if (plan.jobs.length === 0)
-      return waitFor(Math.min(view.lanes.nextWakeMs - clock.now(), nextMs))
-    const ids = plan.jobs.map(({ document }) => document._id)
-    return { ids, waitMs: 0, claim: (count) => this.claim(last, plan, count) } as Candidates
+    this.isPrepared = consumer === this.consumer
   })
 
-  private readonly claim = Effect.fnUntraced(
+  private readonly nextPlanned = Effect.fnUntraced(
     { self: this },
-    function* (this: LaneClaims, last: Found<Control>, plan: Plan.Plan, count: number) {
-      const { claims, controller, self, view } = this.parts
-      const jobs = plan.jobs.slice(0, count)
-      const turns = priorities.map(
-        (priority) =>
-          jobs.findLast(({ document }) => priorityOf(document.lane!) === priority)?.document.lane ??
-          last.document.turns?.[priority - 1] ??
-          ""
-      )
-      const claim = yield* claims.newClaim
-      const updates = jobs.map(({ document: { _id: id }, rev: ifRev }): SingleOperation => {
-        const changes = claimOf(claim, this.parts.leaseMs)
-        return { _tag: "UpdateDocument", collection: Jobs.collection, id, ifRev, ...changes }
-      })
-      const fields = { turns, claimer: self, leavesWork: jobs.length < plan.jobs.length }
-      const committed = yield* this.commit(last, jobs, fields, updates)
-      if (committed === undefined) {
-        const winner = controller.view.claimsOf(view.queue)
-        if (winner && Contention.shouldReserve(winner.document)) yield* this.reserve()
-        return []
+    function* (this: QueueClaims, idle: number, backlog: number) {
+      const { controller, leaseMs, self } = this.node
+      const [view, controls, ledger] = [this.view!, controller.view, this.ledger!]
+      const { groupLimits, limits } = this.consumer.policy ?? Policy.none
+      const { clock } = controls
+      const last = controls.claimsOf(this.queue)!
+      const turnMs = Contention.waitMsOf(last.document, self, clock.monotonicMs() - last.seenMs)
+      if (turnMs > 0) return waitFor(turnMs)
+      const { nextMs, revocations } = Upkeep.findLapsed(view, clock, leaseMs)
+      if (revocations.length > 0) {
+        yield* Effect.andThen(Upkeep.revoke(controller.documents, revocations), controller.catchUp)
+        return waitFor(0)
       }
-      plan.onClaimed(jobs)
+      if (view.mayLackLanes) yield* Upkeep.assignLanes(controller, this.name, view, this.consumer)
+      const room = controls.roomOf(this.queue, limits, view.claimed.all.size)
+      if (room.jobs === 0) return waitFor(Math.min(room.waitMs, nextMs))
+
+      view.lanes.wakeUntil(clock.now())
+      const { version } = view.lanes
+      const running = groupLimits.running === undefined ? undefined : view.runningByGroup
+      const planning = Planner.plan<Planned>({
+        nowMs: clock.now(),
+        // One more job than idle workers tells the other nodes that there is work for them.
+        limit: Math.min(Math.max(idle + 1, backlog), room.jobs, ledger.jobsMax),
+        lanes: view.lanes,
+        turns: last.document.turns ?? [],
+        roomOf: (group) => controls.roomOf(group, groupLimits, running?.get(group) ?? 0)
+      })
+      let step = planning.next()
+      while (!step.done)
+        step = planning.next(yield* Effect.forEach(step.value, this.readLane, unbounded))
+      const { jobs, rests } = step.value
+      const restAfter = (claimed: ReadonlySet<Planned | undefined>) => {
+        for (const { after, lane, untilMs } of rests)
+          if (claimed.has(after)) view.lanes.rest(lane, version, untilMs)
+      }
+      restAfter(new Set([undefined]))
+      if (jobs.length === 0) return waitFor(Math.min(view.lanes.nextWakeMs - clock.now(), nextMs))
+      const claim = (count: number) =>
+        Effect.map(this.claimPlanned(ledger, last, jobs, count), (all) => {
+          restAfter(new Set(jobs.slice(0, all.length)))
+          return all
+        })
+      return { ids: idsOf(jobs), waitMs: 0, isBacklog: jobs.length >= backlog, claim }
+    }
+  )
+
+  private readonly claimPlanned = Effect.fnUntraced(
+    { self: this },
+    function* (
+      this: QueueClaims,
+      ledger: Ledger,
+      last: Found<Control>,
+      planned: ReadonlyArray<Planned>,
+      count: number
+    ) {
+      const { controller, newClaim, self } = this.node
+      const [jobs, claim] = [planned.slice(0, count), yield* newClaim]
+      const updates = jobs.map(({ document: { _id: id }, rev: ifRev }): SingleOperation => {
+        return { _tag: "UpdateDocument", collection, id, ifRev, ...this.leaseOf(claim) }
+      })
+      const turns = Planner.turnsAfter(jobs, last.document.turns ?? [])
+      const fields = { turns, claimer: self, leavesWork: jobs.length < planned.length }
+      const entry = yield* ledger.commit(last, jobs, fields, updates)
+      if (entry === undefined)
+        return yield* Effect.as(Upkeep.reserve(controller, this.queue, self), [])
       return jobs.map(({ document }) => {
-        const held = claims.holdClaimed(document, claim, committed.version, committed.sentMs)
-        held.mayStart = () => this.mayStart(held, committed)
+        const held = this.hold(document, claim, entry.version, entry.sentMs)
+        held.mayStart = () => ledger.mayStart(held, entry)
         return held
       })
     }
   )
 
-  /** Counts `jobs` towards the rates, in one commit with `updates`. Undefined after a conflict. */
-  private readonly commit = Effect.fnUntraced(
+  private readonly nextEarliest = Effect.fnUntraced(
     { self: this },
-    function* (
-      this: LaneClaims,
-      last: Found<Control>,
-      jobs: ReadonlyArray<Pick<Found<Job>, "document">>,
-      fields: Partial<Control>,
-      updates: ReadonlyArray<SingleOperation>
-    ) {
-      const { controller, policy, view } = this.parts
-      const { catchUp, documents, view: controls } = controller
-      // A view that is being loaded again may have lacked some claims.
-      if (!this.isCurrent(last)) return undefined
-      const windowMs = this.window.ms
-      const ofQueue = this.recordOf(view.queue, policy.limits, jobs.length, windowMs)
-      const groups = policy.groupLimits.rates.length === 0 ? [] : countByGroup(jobs)
-      const keepMs = Math.max(...policy.groupLimits.rates.map(({ perMs }) => perMs))
-      const operations: ReadonlyArray<SingleOperation> = [
-        { ...ofQueue, ifRev: last.rev, set: { ...ofQueue.set, ...fields }, unset: ["reservedBy"] },
-        ...Array.from(groups, ([group, count]) => ({
-          ...this.recordOf(group, policy.groupLimits, count, windowMs),
-          currentDate: { latestAt: 0, expiresAt: keepMs + expiryMarginMs },
-          upsert: true
-        })),
-        ...updates
+    function* (this: QueueClaims, backlog: number) {
+      const pauseMs = this.wasEarly ? aheadPauseMs : 0
+      const filter = { state: "pending", queue: this.queue }
+      this.wasEarly = false
+      this.sleepsUntilMs = Infinity
+      let { found } = yield* this.read(filter, 1)
+      const dueMs = (found[0]?.document as Job | undefined)?.at.getTime() ?? Infinity
+      // The log time is that of the last applied entry, so it stands still while the log is idle.
+      const [logMs, nowMs] = [
+        this.node.database.host!.current().time,
+        yield* Clock.currentTimeMillis
       ]
-      const sentMs = controls.clock.monotonicMs()
-      return yield* documents.execute({ _tag: "Batch", operations }).pipe(
-        Effect.map(({ version }) => ({ version, sentMs, windowMs })),
-        Effect.catchIf(isConflict, () => Effect.as(catchUp, undefined))
-      )
+      const waitMs = dueMs <= logMs ? 0 : Math.max(pauseMs, dueMs - nowMs)
+      this.sleepsUntilMs = waitMs > 0 ? dueMs : 0
+      if (waitMs > 0) return waitFor(waitMs)
+      const at = { $lte: dateOf(Math.max(logMs, nowMs)) }
+      if (backlog > 0) ({ found } = yield* this.read({ ...filter, at }, backlog))
+      const isBacklog = found.length >= backlog
+      return { ids: idsOf(found), waitMs: 0, isBacklog, claim: this.claimEarliest }
     }
   )
 
-  private isCurrent({ rev }: Found<Control>): boolean {
-    const { controller, view } = this.parts
-    const { mirror } = controller.view
-    return mirror.isLoaded && view.isLoaded && controller.view.claimsOf(view.queue)?.rev === rev
-  }
-
-  private recordOf(scope: string, { rates }: Limits, count: number, windowMs: number) {
-    const { controller, name } = this.parts
-    const update = { _tag: "UpdateDocument", collection, id: claimsIdOf(scope) } as const
-    if (rates.length === 0) return { ...update, set: { name } }
-    const earlier = historyOf(controller.view.claimsOf(scope)?.document)
-    const history = Rate.compact(rates, earlier, (at) => controller.view.clock.ageOf(at))
-    const set = { name, history, latest: { count, windowMs } }
-    return { ...update, set, currentDate: { latestAt: 0 } }
-  }
-
-  private reserve() {
-    const { controller, self, view } = this.parts
-    const id = claimsIdOf(view.queue)
-    const changes = { if: { reservedBy: null }, set: { reservedBy: self } }
-    return ignoreObsolete(
-      controller.documents.execute({ _tag: "UpdateDocument", collection, id, ...changes })
-    )
-  }
-
-  private mayStart(held: Held, { sentMs, windowMs }: { sentMs: number; windowMs: number }) {
-    const { controller, policy, view } = this.parts
-    // A job that was withdrawn meanwhile has freed its slot.
-    if (view.claimed.all.get(held.job._id)?.document.claim !== held.job.claim)
-      return Effect.succeed(false)
-    if (ratesOf(policy).length === 0) return Effect.succeed(true)
-    const delayMs = controller.view.clock.monotonicMs() - sentMs
-    return isSuspect(held.job) && delayMs > windowMs
-      ? this.countAgain(held)
-      : Effect.succeed(this.window.admits(delayMs, windowMs))
-  }
-
-  /** A suspect always misses its window, because it waits for its trial (WF13). So it waits for another. */
-  private readonly countAgain = Effect.fnUntraced(
+  private readonly claimEarliest = Effect.fnUntraced(
     { self: this },
-    function* (this: LaneClaims, { job, lost }: Held) {
-      const { controller, policy, view } = this.parts
-      const { view: controls } = controller
-      while (!lost.isOpen()) {
-        const last = controls.claimsOf(view.queue)
-        if (last === undefined || !this.isCurrent(last)) return false
-        const waitMs = Math.max(
-          controls.rateRoomOf(view.queue, policy.limits.rates).waitMs,
-          controls.rateRoomOf(groupOf(job.lane!), policy.groupLimits.rates).waitMs
-        )
-        if (waitMs > 0) yield* Effect.timeoutOption(lost.await, waitMs)
-        else {
-          const sent = yield* this.commit(last, [{ document: job }], {}, [])
-          const delayMs = controls.clock.monotonicMs() - (sent?.sentMs ?? 0)
-          if (sent && this.window.admits(delayMs, sent.windowMs)) return true
-        }
-      }
-      return false
-    },
-    Effect.orElseSucceed(() => false)
+    function* (this: QueueClaims, count: number) {
+      if (!this.isReady || this.stoppedMs > 0) return []
+      const { controller, newClaim } = this.node
+      const [sentMs, claim] = [controller.view.clock.monotonicMs(), yield* newClaim]
+      const { found = [], version } = yield* controller.documents.execute({
+        _tag: "UpdateDocuments",
+        collection,
+        filter: { state: "pending", queue: this.queue },
+        sort: earliestFirst,
+        // Matches only a job whose `at` is at or before the log time.
+        due: "at",
+        limit: Math.min(count, jobsPerFilterMax),
+        ...this.leaseOf(claim),
+        returning: "before"
+      })
+      this.wasEarly = found.length === 0
+      return found.map(({ document }) => this.hold(document as Job, claim, version, sentMs))
+    }
   )
+
+  private leaseOf(claim: string) {
+    return { set: { claim }, inc: { attempts: 1, deliveries: 1 }, ...dueIn(this.node.leaseMs) }
+  }
+
+  private hold(before: Job, claim: string, version: number, sentMs: number): Held {
+    const { attempts, deliveries = 0 } = before
+    const job = { ...before, claim, attempts: attempts + 1, deliveries: deliveries + 1 }
+    return this.node.hold(job, version, sentMs)
+  }
+
+  private read(filter: Fields, limit: number) {
+    const query = { collection, filter, sort: earliestFirst }
+    return this.node.database.documents.read(query, { ...fromLocalReplica, limit })
+  }
+
+  private readonly readLane = ({ lane, limit }: Planner.Read) =>
+    Effect.map(this.read({ state: "pending", lane, claim: { $exists: false } }, limit), (page) => ({
+      jobs: (page.found as ReadonlyArray<Found<Job>>).map(({ document, rev }) => {
+        return { document, rev, lane, dueMs: document.at.getTime() }
+      }),
+      hasNext: page.next !== undefined
+    }))
 }
+
+const unbounded = { concurrency: "unbounded" } as const
+
+const idsOf = (found: ReadonlyArray<Found>) => found.map(({ document }) => (document as Job)._id)
+
+const createIndexes = Effect.fnUntraced(function* (database: Database["Service"]) {
+  for (const index of [jobIndexes.lanes, jobIndexes.claims]) yield* createIndex(database, index)
+})
+
+export const make = Effect.fnUntraced(function* ({ hold }: Outcomes, leaseMs: number) {
+  const [database, { node: self }] = [yield* Database, yield* CloudNode]
+  const controller = yield* ControlsView.make
+  const node = { controller, database, hold, leaseMs, self, newClaim: (yield* SecureRandom).ulid }
+  const [byQueue, byName] = [new Map<string, QueueClaims>(), new Map<string, QueueClaims>()]
+
+  controller.view.listeners.add((name, stopped) => {
+    for (const claims of name === undefined ? byName.values() : [byName.get(name)])
+      claims?.onControlChange(stopped)
+  })
+  // The offering node may be the only one that runs. A consumer that starts later finds the lanes by the indexes.
+  const hasSeenLane = Latch.makeUnsafe()
+  yield* Effect.andThen(hasSeenLane.await, retryTransient(createIndexes(database))).pipe(
+    Effect.ignore,
+    Effect.forkScoped
+  )
+  // One follower for both collections, so that no plan sees a claim's document without its jobs.
+  yield* follow([collection, Controls.collection], {
+    onVersion: controller.follower.onVersion,
+    onChange: (change) => {
+      if (change.collection !== collection) return controller.follower.onChange(change)
+      const job = (change.after ?? change.before)!.document as Job
+      if (job.lane !== undefined) hasSeenLane.openUnsafe()
+      byQueue.get(job.queue)?.onJobChange(change, job)
+    },
+    onMissed: () => {
+      for (const claims of byQueue.values()) claims.onMissed()
+      controller.follower.onMissed()
+    }
+  })
+
+  const claimsOf = (name: string, queue: string): QueueClaims => {
+    const claims = new QueueClaims(node, name, queue)
+    byQueue.set(queue, claims)
+    byName.set(name, claims)
+    return claims
+  }
+  return { controller, claimsOf }
+})

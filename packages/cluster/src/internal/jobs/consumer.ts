@@ -8,17 +8,8 @@ import type { PersistedQueue } from "effect/persistence/PersistedQueue"
 import type { WorkflowEngine } from "effect/workflow/WorkflowEngine"
 import { ResultUnreadable } from "../../ClusterError.ts"
 import type { Job } from "../storage/collections.ts"
+import { type ClaimedJob, CurrentJob, JobLost } from "../storage/currentWork.ts"
 import { limitsRunning, type Policy } from "./policy.ts"
-
-/** A job as its claim has left it. Its worker holds it for as long as the stored job has this `claim`. */
-export type ClaimedJob = Job & {
-  readonly claim: string
-  readonly isLeased: Effect.Effect<boolean>
-  /** Whether one of its transactions has tried to. */
-  hasReplacedItself?: boolean
-  /** After a failure: its decoded value, so that the log can mask its secrets. */
-  readonly decoded: { value?: unknown }
-}
 
 /** The options of `consume` that the store needs. Effect's queue passes none on. */
 export interface Consumer {
@@ -32,14 +23,6 @@ export interface Consumer {
     | ((job: ClaimedJob, error: unknown, ending: SingleOperation) => Effect.Effect<void, unknown>)
     | undefined
 }
-
-/** The job whose handler this fiber runs. */
-export const CurrentJob = Context.Reference<ClaimedJob | undefined>("@distri/cluster/CurrentJob", {
-  defaultValue: () => undefined
-})
-
-/** The defect that ends an attempt whose worker no longer has the job. */
-export class JobLost extends Error {}
 
 type Engine = WorkflowEngine["Service"]
 

@@ -60,6 +60,8 @@ export const scopeOf = (queue: string, group?: string): string =>
   group === undefined ? hashOf(queue) : hashOf(queue, "group", group)
 
 export const claimsIdOf = (scope: string): string => `${scope}/claims`
+export const updateOfClaims = (scope: string) =>
+  ({ _tag: "UpdateDocument", collection, id: claimsIdOf(scope) }) as const
 export const pauseIdOf = (scope: string): string => `${scope}/stop`
 
 /** The scope of a pause or hold. Undefined for another document. */

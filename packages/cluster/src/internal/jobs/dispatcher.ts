@@ -1,7 +1,6 @@
 /**
- * Gives jobs to the workers of this node that wait for one, the _takers_. For each queue that has takers, one fiber
- * waits until the replica has a job that is due, and then claims one for each taker with a single write (WF25),
- * up to this node's share (`pure/JobShare.ts`). With flow control, it waits until the limits allow one (`flow/flow.ts`).
+ * Gives jobs to the idle workers of this node. While a queue has idle workers, one fiber waits until a job may start,
+ * and then claims one for each of them with a single write (WF25), up to this node's share (`pure/JobShare.ts`).
  */
 import { tellSimulator } from "@distri/core/cloud/Simulator"
 import { Database } from "@distri/core/database/node/Database"
@@ -15,242 +14,211 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as FiberSet from "effect/FiberSet"
 import * as Latch from "effect/Latch"
-import { fromLocalReplica, type Job, Jobs, Leases, retryTransient } from "../storage/collections.ts"
-import { dateOf } from "../storage/envelopes.ts"
-import type { QueueFlow } from "./flow.ts"
-import type { LaneClaims } from "./claims.ts"
-import { JobShare, type View } from "./pure/JobShare.ts"
+import * as Scope from "effect/Scope"
 import type { Trials } from "../leases/trials.ts"
+import { type Job, Leases, retryTransient } from "../storage/collections.ts"
 import { followJobs } from "./changes.ts"
-import { type Claims, earliestFirst } from "./outcomes.ts"
+import type { Candidates, QueueClaims } from "./claims.ts"
+import { currentConsumer, noteTaken } from "./consumer.ts"
 import type { Held } from "./leases.ts"
+import { type Outcomes, refusalOf, type TakeOptions } from "./outcomes.ts"
+import { JobShare } from "./pure/JobShare.ts"
+import { historyOf, isSuspect, itemOf } from "./stored.ts"
+import { makeSigner } from "./takeover.ts"
 
-const jobsPerClaimMax = 500
 /** A timer is not trusted for longer, since the wall clock may be set meanwhile. */
 const sleepMaxMs = 10 * 60_000
-/** The pause before another claim, if this node's clock is ahead of the log's. */
-const aheadPauseMs = 50
 
-export interface Taker {
+interface Worker {
   readonly served: Deferred.Deferred<Held, ReadError | WriteError>
   held?: Held
-  /** Tells the share that the job has ended. */
-  onEnd?: () => void
+  beganMs?: number
 }
 
-/** The takers of one queue, in the order of their arrival. */
-interface Desk {
-  readonly takers: Set<Taker>
-  readonly changed: Latch.Latch
-  /** A job that is due before this time opens `changed`. */
-  sleepsUntilMs: number
+interface Queue {
+  readonly claims: QueueClaims
   readonly share: JobShare
-  readonly flow: QueueFlow
-  /** Whether it waits for other nodes to claim. A new taker then opens `changed`. */
-  isHoldingBack?: boolean
+  /** In the order of their arrival. */
+  readonly idle: Set<Worker>
+  isDispatching: boolean
+  /** Whether it leaves due jobs to other nodes. Another idle worker may change that. */
+  isHoldingBack: boolean
 }
 
-const monotonicMsOf = (clock: Clock.Clock) => Number(clock.monotonicTimeNanosUnsafe() / 1_000_000n)
+interface Node {
+  readonly database: Database["Service"]
+  readonly outcomes: Outcomes
+  readonly trials: Trials
+  readonly nowMs: () => number
+}
 
-const awaitChange = ({ changed }: Desk, maxMs: number) =>
-  maxMs === Infinity
-    ? changed.await
-    : Effect.timeoutOption(changed.await, Math.ceil(Math.min(maxMs, sleepMaxMs)))
+const awaitChange = ({ claims: { changed } }: Queue, maxMs: number): Effect.Effect<unknown> => {
+  if (maxMs <= 0) return Effect.void
+  if (maxMs === Infinity) return changed.await
+  return Effect.timeoutOption(changed.await, Math.ceil(Math.min(maxMs, sleepMaxMs)))
+}
 
-/** Builds a function that waits, without writing, until a job seems due or the desk has no takers. */
-const makeAwaitDue = ({ documents, host }: Database["Service"]) =>
-  Effect.fnUntraced(function* (queue: string, desk: Desk, wasEarly: boolean) {
-    const query = { collection: Jobs.collection, filter: { state: "pending", queue } }
-    for (let pauseMs = wasEarly ? aheadPauseMs : 0; desk.takers.size > 0; pauseMs = 0) {
-      desk.changed.closeUnsafe()
-      desk.sleepsUntilMs = Infinity
-      const { found } = yield* documents.read(
-        { ...query, sort: earliestFirst },
-        { ...fromLocalReplica, limit: 1 }
-      )
-      const dueMs = (found[0]?.document as Job | undefined)?.at.getTime() ?? Infinity
-      // The log time is that of the last applied entry, so it stands still while the log is idle.
-      if (dueMs <= host!.current().time) return
-      const leftMs = Math.max(pauseMs, dueMs - (yield* Clock.currentTimeMillis))
-      if (leftMs <= 0) return
-      desk.sleepsUntilMs = dueMs
-      yield* awaitChange(desk, leftMs)
-      if (!desk.flow.isReady) return
-    }
-  })
-
-const shareViewOf = ({ host }: Database["Service"], clock: Clock.Clock, desk: Desk): View => {
-  const leases = Tree.get(host!.current().collections, Leases.collection)
+/** Claims once, or waits until a claim may be possible. */
+const round = Effect.fnUntraced(function* (node: Node, queue: Queue) {
+  const { claims, idle, share } = queue
+  yield* node.trials.awaitOpen
+  claims.changed.closeUnsafe()
+  if (idle.size === 0) return
+  const leases = Tree.get(node.database.host!.current().collections, Leases.collection)
   const runners = leases === undefined ? 1 : Base.size(leases)
-  return { runners, free: desk.takers.size, nowMs: monotonicMsOf(clock) }
-}
-
-/** How many of the jobs `due` to claim. Before it returns 0, it gives the other nodes time. */
-const awaitShareOf = Effect.fnUntraced(function* (
-  desk: Desk,
-  view: View,
-  due: ReadonlyArray<string>,
-  backlog: number
-) {
-  if (due.length >= backlog) {
-    desk.share.sawBacklog(view.nowMs)
-    return Infinity
+  const view = { runners, free: idle.size, nowMs: node.nowMs() }
+  const enough = share.enough(view)
+  const next = yield* claims.next(idle.size, enough <= 1 ? 0 : Math.min(enough + runners, pageMax))
+  if (next.ids.length === 0) return yield* awaitChange(queue, next.waitMs)
+  if (next.isBacklog) {
+    if (enough > 1) share.sawBacklog(view.nowMs)
+    return yield* handOut(node, queue, next, Infinity)
   }
-  const { limit, waitMs } = desk.share.decide(view, due)
-  desk.isHoldingBack = waitMs > 0
-  if (waitMs > 0) yield* awaitChange(desk, waitMs)
-  desk.isHoldingBack = false
-  return limit
+  const { limit, waitMs } = share.decide(view, next.ids)
+  if (limit > 0) return yield* handOut(node, queue, next, limit)
+  queue.isHoldingBack = true
+  yield* awaitChange(queue, waitMs)
+  queue.isHoldingBack = false
 })
 
-/** Builds a function that tells how many jobs to claim at most from a queue without lanes. */
-const makeAwaitShare = (database: Database["Service"], clock: Clock.Clock) =>
-  Effect.fnUntraced(function* (queue: string, desk: Desk) {
-    const view = shareViewOf(database, clock, desk)
-    const enough = desk.share.enough(view)
-    if (enough <= 1) return Infinity
-    const { time } = database.host!.current()
-    const at = { $lte: dateOf(Math.max(time, clock.currentTimeMillisUnsafe())) }
-    const backlog = Math.min(enough + view.runners, pageMax)
-    const { found } = yield* database.documents.read(
-      { collection: Jobs.collection, filter: { state: "pending", queue, at }, sort: earliestFirst },
-      { ...fromLocalReplica, limit: backlog }
+/** A job goes back if its worker has left during the claim. */
+const handOut = Effect.fnUntraced(function* (
+  { nowMs, outcomes }: Node,
+  { claims, idle, share }: Queue,
+  { claim }: Candidates,
+  limit: number
+) {
+  if (idle.size === 0) return
+  const all = yield* claim(Math.min(idle.size, limit))
+  if (all.length > 0) yield* claims.awaitClaim(all[0]!)
+  const beganMs = nowMs()
+  const surplus: Array<Held> = []
+  for (const held of all) {
+    const [worker] = idle
+    if (worker === undefined) surplus.push(held)
+    else {
+      idle.delete(worker)
+      worker.held = held
+      worker.beganMs = beganMs
+      share.began()
+      Deferred.doneUnsafe(worker.served, Exit.succeed(held))
+    }
+  }
+  yield* Effect.forEach(surplus, outcomes.giveBack, { concurrency: "unbounded", discard: true })
+}, Effect.uninterruptible)
+
+const dispatch = Effect.fnUntraced(function* (node: Node, queue: Queue) {
+  while (queue.idle.size > 0) {
+    // Lets the other workers arrive whose outcomes were stored by the same entry.
+    yield* Effect.yieldNow
+    const exit = yield* Effect.exit(retryTransient(Effect.suspend(() => round(node, queue))))
+    if (Exit.isFailure(exit))
+      for (const worker of Array.from(queue.idle)) {
+        queue.idle.delete(worker)
+        Deferred.doneUnsafe(worker.served, Exit.failCause(exit.cause))
+      }
+  }
+  queue.isDispatching = false
+})
+
+/** A job that may have crashed its node starts alone (WF13). Its trial lasts until the scope closes. */
+const awaitTrial = Effect.fnUntraced(function* ({ outcomes, trials }: Node, job: Job) {
+  const [started, ended] = [Latch.makeUnsafe(), Latch.makeUnsafe()]
+  yield* Effect.addFinalizer(() => ended.open)
+  const write = (changes: Parameters<Outcomes["update"]>[1]) =>
+    Effect.suspend(() =>
+      Effect.orElseSucceed(
+        ended.isOpen() ? Effect.succeed(false) : outcomes.update(job, changes),
+        () => false
+      )
     )
-    const due = found.map(({ document }) => (document as Job)._id)
-    return yield* awaitShareOf(desk, view, due, backlog)
+  trials.add({
+    ...historyOf(job),
+    start: Effect.ensuring(write({ inc: { strikes: 1 } }), started.open),
+    ended: ended.await,
+    acquit: Effect.asVoid(write({ unset: ["strikes"] }))
   })
-
-/** Waits for a change, or else returns the claim for the takers of a queue with lanes. */
-const planByLanes = Effect.fnUntraced(function* (desk: Desk, lanes: LaneClaims, view: View) {
-  const enough = desk.share.enough(view)
-  const backlog = enough <= 1 ? 0 : Math.min(enough + view.runners, lanes.jobsMax)
-  // One more job than takers tells the other nodes that there is work for them.
-  const { claim, ids, waitMs } = yield* lanes.next(Math.max(view.free + 1, backlog))
-  if (ids.length === 0) return void (yield* awaitChange(desk, Math.max(0, waitMs)))
-  const limit = enough <= 1 ? Infinity : yield* awaitShareOf(desk, view, ids, backlog)
-  return limit === 0 ? undefined : (takers: number) => claim(Math.min(takers, limit))
+  yield* started.await
 })
 
-/** Tells the desks and the shares of the changes of their jobs. */
-const keepInformed = (desks: ReadonlyMap<string, Desk>, shares: ReadonlyMap<string, JobShare>) => {
-  const wakeWorkers = () => desks.forEach(({ changed }) => changed.openUnsafe())
-  tellSimulator({ wakeWorkers })
+/** Tells each share which jobs of its queue have a claim. */
+const followClaims = (queues: ReadonlyMap<string, Queue>) => {
+  tellSimulator({ wakeWorkers: () => queues.forEach(({ claims }) => claims.changed.openUnsafe()) })
   return followJobs({
     onChange: ({ after, before, id }) => {
       const job = after?.document as Job | undefined
-      if (before !== undefined) shares.get((before.document as Job).queue)?.claimed.delete(id)
-      if (job?.claim !== undefined) shares.get(job.queue)?.claimed.add(id)
-      // Release 0.1.0 adds a job without `at`, which the next change of the same entry sets (WF48).
-      if (job?.state !== "pending" || job.at === undefined) return
-      const desk = desks.get(job.queue)
-      if (desk !== undefined && job.at.getTime() < desk.sleepsUntilMs) desk.changed.openUnsafe()
+      if (before !== undefined) queues.get((before.document as Job).queue)?.share.claimed.delete(id)
+      if (job?.claim !== undefined) queues.get(job.queue)?.share.claimed.add(id)
     },
-    onMissed: () => {
-      shares.forEach(({ claimed }) => claimed.clear())
-      wakeWorkers()
-    }
+    onMissed: () => queues.forEach(({ share }) => share.claimed.clear())
   })
 }
 
-/** The function returns how many jobs it has claimed. Those whose takers have left meanwhile go back. */
-const makeHandOut = (clock: Clock.Clock, claims: Claims) =>
-  Effect.fnUntraced(function* (
-    { flow, share, takers }: Desk,
-    claim: (takers: number) => Effect.Effect<ReadonlyArray<Held>, ReadError | WriteError>
-  ) {
-    if (takers.size === 0) return 0
-    const all = yield* claim(takers.size)
-    if (all.length > 0) yield* flow.awaitClaim(all[0]!)
-    const beganMs = monotonicMsOf(clock)
-    const surplus: Array<Held> = []
-    for (const held of all) {
-      const [taker] = takers
-      if (taker === undefined) surplus.push(held)
-      else {
-        takers.delete(taker)
-        taker.held = held
-        share.began()
-        taker.onEnd = () => share.ended(beganMs, monotonicMsOf(clock))
-        Deferred.doneUnsafe(taker.served, Exit.succeed(held))
-      }
-    }
-    yield* Effect.forEach(surplus, claims.giveBack, { concurrency: "unbounded", discard: true })
-    return all.length
-  }, Effect.uninterruptible)
-
-/** Builds a function that claims for the takers of a desk until it has none. */
-const makeServe = (
-  database: Database["Service"],
-  clock: Clock.Clock,
-  claims: Claims,
+/** Builds the store's `take`. When the scope of a take closes, its exit is stored as the outcome of the job. */
+export const makeTake = Effect.fnUntraced(function* (
+  claimsOf: (name: string, hash: string) => QueueClaims,
+  outcomes: Outcomes,
   trials: Trials
-) => {
-  const [awaitDue, awaitShare] = [makeAwaitDue(database), makeAwaitShare(database, clock)]
-  const handOut = makeHandOut(clock, claims)
-  return Effect.fnUntraced(function* (queue: string, desk: Desk, onEnd: () => void) {
-    let wasEarly = false
-    const { flow } = desk
-    const byFilter = Effect.gen(function* () {
-      yield* awaitDue(queue, desk, wasEarly)
-      const limit = yield* awaitShare(queue, desk)
-      yield* trials.awaitOpen
-      if (!flow.isReady || flow.stoppedMs > 0) return
-      const claim = (takers: number) =>
-        claims.claim(queue, Math.min(takers, limit, jobsPerClaimMax))
-      wasEarly = limit > 0 && (yield* handOut(desk, claim)) === 0
-    })
-    const byLanes = Effect.gen(function* () {
-      yield* trials.awaitOpen
-      if (!flow.isReady) return
-      const claim = yield* planByLanes(desk, flow.lanes!, shareViewOf(database, clock, desk))
-      if (claim !== undefined) yield* handOut(desk, claim)
-    })
-    const round = Effect.suspend((): Effect.Effect<unknown, ReadError | WriteError> => {
-      desk.changed.closeUnsafe()
-      desk.sleepsUntilMs = 0
-      if (desk.takers.size === 0) return Effect.void
-      if (!flow.isReady) return flow.prepare()
-      if (flow.stoppedMs > 0) return awaitChange(desk, flow.stoppedMs)
-      return flow.lanes === undefined ? byFilter : byLanes
-    })
-    while (desk.takers.size > 0) {
-      // Lets the other workers arrive whose outcomes were stored by the same entry.
-      yield* Effect.yieldNow
-      const exit = yield* Effect.exit(retryTransient(round))
-      if (Exit.isFailure(exit))
-        for (const taker of Array.from(desk.takers)) {
-          desk.takers.delete(taker)
-          Deferred.doneUnsafe(taker.served, Exit.failCause(exit.cause))
-        }
-    }
-    onEnd()
-  })
-}
-
-export const makeDesks = Effect.fnUntraced(function* (claims: Claims, trials: Trials) {
-  const serve = makeServe(yield* Database, yield* Clock.Clock, claims, trials)
+) {
+  const clock = yield* Clock.Clock
+  const nowMs = () => Number(clock.monotonicTimeNanosUnsafe() / 1_000_000n)
+  const node = { database: yield* Database, outcomes, trials, nowMs }
   const fork = yield* FiberSet.makeRuntime()
-  const desks = new Map<string, Desk>()
-  /** A share outlives its desk, which ends when all workers are busy. */
-  const shares = new Map<string, JobShare>()
-  yield* keepInformed(desks, shares)
+  const queues = new Map<string, Queue>()
+  yield* followClaims(queues)
+  const signer = yield* makeSigner(outcomes)
 
-  return {
-    join: (queue: string, flow: QueueFlow, taker: Taker): void => {
-      const known = desks.get(queue)
-      if (known?.isHoldingBack === true) known.changed.openUnsafe()
-      if (known !== undefined) return void known.takers.add(taker)
-      const share = shares.get(queue) ?? new JobShare()
-      shares.set(queue, share)
-      const takers = new Set([taker])
-      const desk = { takers, share, flow, changed: Latch.makeUnsafe(), sleepsUntilMs: 0 }
-      flow.onChange = () => void desk.changed.openUnsafe()
-      desks.set(queue, desk)
-      fork(serve(queue, desk, () => desks.delete(queue)))
-    },
-    leave: (queue: string, taker: Taker): void => {
-      const desk = desks.get(queue)
-      if (desk?.takers.delete(taker) === true && desk.takers.size === 0) desk.changed.openUnsafe()
-    }
+  const awaitJob = (queue: Queue, options: TakeOptions, scope: Scope.Scope) => {
+    const { claims, idle, share } = queue
+    const worker: Worker = { served: Deferred.makeUnsafe() }
+    const leave = () => void (idle.delete(worker) && idle.size === 0 && claims.changed.openUnsafe())
+    const finalizer = Scope.addFinalizerExit(scope, (exit) => {
+      leave()
+      if (worker.held === undefined) return Effect.void
+      share.ended(worker.beganMs!, nowMs())
+      signer.ended(worker.held.job)
+      return outcomes.finish(worker.held, exit, options)
+    })
+    return Effect.flatMap(finalizer, () => {
+      idle.add(worker)
+      if (queue.isHoldingBack) claims.changed.openUnsafe()
+      if (!queue.isDispatching) {
+        queue.isDispatching = true
+        fork(dispatch(node, queue))
+      }
+      return Deferred.await(worker.served)
+    }).pipe(Effect.onInterrupt(() => Effect.sync(leave)))
   }
+
+  return Effect.fnUntraced(function* (hash: string, given: TakeOptions) {
+    const options = { ...given, ...(yield* currentConsumer) }
+    if (!queues.has(hash)) {
+      const [claims, share] = [claimsOf(given.name, hash), new JobShare()]
+      queues.set(hash, {
+        claims,
+        share,
+        idle: new Set(),
+        isDispatching: false,
+        isHoldingBack: false
+      })
+    }
+    const queue = queues.get(hash)!
+    queue.claims.use(options)
+    while (true) {
+      const attempt = yield* Scope.fork(yield* Effect.scope)
+      const held = yield* awaitJob(queue, options, attempt)
+      const { job } = held
+      if (job.isWithdrawn !== true && refusalOf(job, options) === undefined) {
+        if (isSuspect(job)) yield* Scope.provide(awaitTrial(node, job), attempt)
+        const isHeld = yield* outcomes.isStillHeld(held)
+        if (isHeld && (yield* queue.claims.mayStart(held))) {
+          if (options.quickTakeover !== false) signer.began(job)
+          yield* noteTaken(outcomes.jobOf(held), outcomes.awaitLoss(held, options))
+          return { ...itemOf(job), attempts: job.attempts }
+        }
+        held.isUnstarted = isHeld
+      }
+      yield* Scope.close(attempt, Exit.interrupt())
+    }
+  })
 })

@@ -1,10 +1,11 @@
-/** Renews the leases of the jobs that this node has claimed. */
+/** Renews the leases of this node's jobs. A lease is the job's due time (`at`), so a dead worker's job becomes due again. */
 import type { WriteError } from "@distri/core/database/protocol/DatabaseError"
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import { type Job, retryTransient } from "../storage/collections.ts"
 import { monotonicMs } from "../leases/runnerStorage.ts"
-import type { ClaimedJob, Consumer } from "./consumer.ts"
+import type { ClaimedJob } from "../storage/currentWork.ts"
+import type { Consumer } from "./consumer.ts"
 import { followJobs } from "./changes.ts"
 
 /** A job that this node has claimed. */

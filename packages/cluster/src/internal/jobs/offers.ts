@@ -1,8 +1,11 @@
 /** Adds a job from wherever a program offers it: with the commit of a mutation, or else at once (WF20). */
 import { Database } from "@distri/core/database/node/Database"
+import { guardWrite } from "@distri/core/database/node/guardWrite"
+import type { WriteError } from "@distri/core/database/protocol/DatabaseError"
 import { DbWrite } from "@distri/core/functions/DbWrite"
 import { exactJson } from "@distri/core/rpc/codec/exactJson"
 import { redirect } from "@distri/core/rpc/RequestContext"
+import type { SingleOperation, UpdateDocument } from "@distri/store/command/Command"
 import { Sharding } from "effect/cluster/Sharding"
 import * as Context from "effect/Context"
 import { SecureRandom } from "effect/crypto/SecureRandom"
@@ -10,10 +13,25 @@ import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import { type PersistedQueueError, PersistedQueueStore } from "effect/persistence/PersistedQueue"
 import * as Schema from "effect/Schema"
-import type { OfferOptions } from "../../Queue.ts"
+import type { ClusterStorageFull, MessageTooLarge } from "../../ClusterError.ts"
 import { hasConsumer } from "../transact/attempts.ts"
-import { isTransient } from "../storage/collections.ts"
-import { currentInstance, IsInActivity } from "../storage/currentWork.ts"
+import {
+  fromLocalReplica,
+  getLocal,
+  hasReason,
+  isTransient,
+  type Job,
+  Jobs,
+  toJson
+} from "../storage/collections.ts"
+import { currentInstance, entityOfInstance, IsInActivity } from "../storage/currentWork.ts"
+import { jobPrefix } from "../storage/effectInternals.ts"
+import { hashOf } from "../storage/envelopes.ts"
+import * as GroupCommit from "../storage/groupCommit.ts"
+import type { CheckQuota } from "../storage/quota.ts"
+import { asPartOfRun } from "../workflows/replay.ts"
+import * as Withdrawal from "../workflows/withdrawal.ts"
+import type { OfferOptions } from "./options.ts"
 import * as Policy from "./policy.ts"
 import { laneFieldsOf } from "./upkeep.ts"
 import { writeAll } from "../storage/inMutation.ts"
@@ -26,9 +44,10 @@ import {
   runnerOfMutation,
   withAllWorkers
 } from "./runners.ts"
-import type { Offer } from "./queueStore.ts"
-import { warnIfOther } from "./sharedIds.ts"
+import { dueIn, hashOfQueue } from "./stored.ts"
 import { freeId, needsMutation } from "./withdrawals.ts"
+
+const { collection } = Jobs
 
 interface Options extends OfferOptions {
   readonly deduplicate?: "untilExecuted" | "untilRemoved" | undefined
@@ -139,3 +158,129 @@ const runnerOutsideMutation = (context: Context.Context<never>, name: string) =>
   const issue = `a job of the queue ${name} can be offered only on a node with ClusterDistri.layer; from a client, call a mutation that offers it`
   return Effect.die(new Error(issue))
 }
+
+/** What Effect's queue gives its store, and what `Queue` adds. */
+export type Offer = Parameters<PersistedQueueStore["Service"]["offer"]>[0] & {
+  readonly key?: string | undefined
+  readonly ifExists?: "keep" | "replace" | undefined
+  readonly laneFields?: ReturnType<typeof laneFieldsOf> | undefined
+}
+
+/** The writes that add a job. They fail with `ConditionFailed` if the queue has a job with this id. */
+export type OperationsOfOffer = (
+  offer: Offer
+) => Effect.Effect<ReadonlyArray<SingleOperation>, MessageTooLarge | ClusterStorageFull>
+
+export const makeOperationsOfOffer = (
+  checkQuota: CheckQuota,
+  nextPosition: () => number,
+  random: SecureRandom["Service"]
+): OperationsOfOffer =>
+  Effect.fnUntraced(function* (offer) {
+    const { deduplicate, delay, element, id, isCustomId, key, laneFields, name } = offer
+    const item = yield* toJson(`an element of the queue ${name}`, { id, element })
+    const sender = yield* currentInstance
+    yield* checkQuota(sender !== undefined)
+    const _id = hashOf(name, id)
+    const run = sender === undefined ? null : entityOfInstance(sender)
+    const job = {
+      queue: hashOfQueue(name),
+      name,
+      item,
+      attempts: 0,
+      position: nextPosition(),
+      run,
+      ...laneFields,
+      ...(!isCustomId && { isAnonymous: true }),
+      ...(isCustomId && !name.startsWith(jobPrefix) && { idempotencyKey: yield* random.uuidV4() })
+    }
+    const { currentDate } = dueIn(delay ?? Duration.zero)
+    // An upsert, because only an update can write the log time. Its condition holds for no stored job.
+    const add: SingleOperation = {
+      _tag: "UpdateDocument",
+      collection,
+      id: _id,
+      upsert: true,
+      if: { state: null },
+      ...(key === undefined
+        ? { set: { ...job, state: "pending" }, currentDate }
+        : {
+            set: { ...job, state: "queued", key: hashOf(name, key) },
+            currentDate: { ...currentDate, offeredAt: 0 }
+          })
+    }
+    const additions = [add, ...(yield* Withdrawal.entriesOf(_id))]
+    // With `untilExecuted`, an ended job with this id does not count as a duplicate.
+    return deduplicate === "untilExecuted"
+      ? [{ _tag: "DeleteDocuments", collection, filter: { _id, ...hasEnded } }, ...additions]
+      : additions
+  })
+
+const hasEnded = { state: { $in: ["completed", "failed"] } } as const
+
+/** Builds the store's `offer`. Offers that come together share a log entry. */
+export const makeOffer = Effect.fnUntraced(function* (operationsOf: OperationsOfOffer) {
+  const database = yield* Database
+  const { barrier, documents, getAll } = database
+  const commit = yield* GroupCommit.make
+  const storedOf = ({ id, name }: Offer) =>
+    Effect.map(
+      getAll(collection, [hashOf(name, id)], fromLocalReplica),
+      ([job]) => job?.document as Job | undefined
+    )
+
+  const add = Effect.fnUntraced(function* (offer: Offer) {
+    if (yield* Withdrawal.holdBack(hashOf(offer.name, offer.id))) return
+    // So that its position is above that of each offer that another node has acknowledged.
+    if (offer.key !== undefined) yield* barrier
+    const operations = yield* operationsOf(offer)
+    const stored = offer.isCustomId ? yield* storedOf(offer) : undefined
+    if (stored?.isWithdrawn === true) {
+      const filter = { _id: stored._id, isWithdrawn: true }
+      yield* documents.execute({ _tag: "DeleteDocuments", collection, filter })
+    }
+    // A refusal would make the whole group go again, one by one.
+    if (offer.deduplicate === "untilExecuted" || stored !== undefined)
+      return void (yield* documents.execute({ _tag: "Batch", operations }))
+    yield* commit({ checks: [], operations, length: lengthOf(operations[0]!) })
+  })
+  return (offer: Offer) =>
+    guardWrite(() => add(offer)).pipe(
+      // If the queue already has a job with this id, the offer has no effect.
+      Effect.catchIf(
+        (error) => hasReason("ConditionFailed")(error as WriteError),
+        () => warnIfOther(database, offer)
+      ),
+      asPartOfRun
+    )
+})
+
+const lengthOf = (add: SingleOperation) => {
+  const { item, name } = (add as typeof UpdateDocument.Type).set as Job
+  return item.length + name!.length
+}
+
+const cure = `give the offer ifExists: "replace" or "keep"`
+
+/** Logs an offer that has had no effect, because another job has its id (WF76, WF83). */
+const warnIfOther = Effect.fnUntraced(
+  function* (database: Database["Service"], { element, id, ifExists, name }: Offer) {
+    // The value of such a job has the trace of the replay that offers it.
+    if (name.startsWith(jobPrefix) || ifExists === "keep") return
+    const stored = yield* getLocal<Job>(database, Jobs.collection, hashOf(name, id))
+    const item = yield* toJson(`an element of the queue ${name}`, { id, element })
+    if (stored === undefined) return
+    const { item: storedItem, state } = stored.document
+    const job = `the job ${JSON.stringify(id)} of the queue ${name}`
+    const warn = (message: string) => database.host!.warn("job id", name, () => message)
+    // A completed job has dropped its value.
+    if (state !== "completed" && storedItem !== item)
+      warn(
+        `${job} exists with another value, so an offer has had no effect; all users share the ids of a queue, so put the tenant into them, or ${cure}`
+      )
+    // Each replay of a workflow repeats the offers of its body.
+    else if ((state === "completed" || state === "failed") && !(yield* currentInstance))
+      warn(`${job} has ${state}, so a new offer with its id has had no effect; ${cure}`)
+  },
+  (warning) => Effect.ignoreCause(warning)
+)

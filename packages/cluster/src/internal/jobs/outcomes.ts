@@ -1,19 +1,14 @@
 /**
- * The writes of workers. A worker leases a job by setting its due time (`at`) to `leaseMs` from now, and renews
- * the lease while it works. If the worker dies, the job becomes due again. Each lease writes a new random `claim`
- * into the job, and the worker's later updates are conditional on it, so a worker cannot change a job that
- * another has taken over.
+ * Stores how an attempt has ended: completed, due again, waiting, or failed permanently. Each write is conditional on
+ * the attempt's `claim`, which is a fencing token, so a worker cannot change a job that another has taken over.
  */
 import { Database } from "@distri/core/database/node/Database"
-import * as JsonMarks from "@distri/core/rpc/codec/jsonMarks"
 import { keepDefect } from "@distri/core/rpc/FailureSink"
 import { maskFor } from "@distri/core/unstable/cloud/internal/failures/output"
 import * as WriteHold from "@distri/core/unstable/database/node/writeHold"
 import type { Operators, SingleOperation } from "@distri/store/command/Command"
 import * as Arr from "effect/Array"
 import * as Cause from "effect/Cause"
-import { SecureRandom } from "effect/crypto/SecureRandom"
-import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import type * as Exit from "effect/Exit"
 import * as PersistedQueue from "effect/persistence/PersistedQueue"
@@ -32,36 +27,19 @@ import { holdBack } from "./holds.ts"
 import type { Commit } from "../storage/groupCommit.ts"
 import * as Poison from "../leases/pure/Poison.ts"
 import { isDeliberate, retryOf, unwrapped } from "../transact/retries.ts"
-import { monotonicMs } from "../leases/runnerStorage.ts"
-import type { ClaimedJob, Consumer } from "./consumer.ts"
+import type { ClaimedJob } from "../storage/currentWork.ts"
+import type { Consumer } from "./consumer.ts"
 import { lacksRoom, noRoom, StillFull } from "./fullDatabase.ts"
 import { advance } from "./keys.ts"
 import { type Held, makeLeases } from "./leases.ts"
+import { dueIn, earliestFirst, historyOf, itemOf } from "./stored.ts"
 
 export type TakeOptions = Parameters<PersistedQueue.PersistedQueueStore["Service"]["take"]>[0] &
   Consumer
 
 const { collection } = Jobs
-export const earliestFirst = [
-  ["at", 1],
-  ["position", 1]
-] as const
 /** A job that workers cannot decode, or that needs room, is offered again after a second, then ever later, up to this time. */
 const waitMaxMs = 5 * 60_000
-
-/** The update that sets `at` to the log entry's timestamp plus `delay`. */
-export const dueIn = (delay: Duration.Input) => ({
-  currentDate: { at: Math.ceil(Duration.toMillis(delay)) }
-})
-
-export const itemOf = ({ item }: Job) => JsonMarks.parse(item) as { element: unknown; id: string }
-
-/** The update that leases a job. */
-export const claimOf = (claim: string, leaseMs: number) => ({
-  set: { claim },
-  inc: { attempts: 1, deliveries: 1 },
-  ...dueIn(leaseMs)
-})
 
 const notAttempted = { inc: { attempts: -1 }, ...dueIn(0) }
 
@@ -117,14 +95,6 @@ const outcomeUpdate = Effect.fnUntraced(function* (
   const cause = textOfCause(unwrapped(exit.cause), decoded.value)
   return { set: { cause }, unset: ["waits"], ...dueIn(delay) }
 })
-
-/** The job has just been claimed, so its last delivery is this one. */
-export const historyOf = ({ deliveries = 1, strikes = 0 }: Job): Poison.History => ({
-  crashes: deliveries - 1,
-  strikes
-})
-
-export const isSuspect = (job: Job): boolean => Poison.verdictOf(historyOf(job)) === "try alone"
 
 /** Why a job that has just been claimed is given up instead of started, if so. */
 export const refusalOf = (job: Job, { maxAttempts }: TakeOptions): string | undefined => {
@@ -244,46 +214,19 @@ const giveUp = Effect.fnUntraced(function* (
   )
 })
 
-export type Claims = Effect.Success<ReturnType<typeof makeClaims>>
+export type Outcomes = Effect.Success<ReturnType<typeof make>>
 
 /** The writes of this node's workers. `commit` lets their outcomes and renewals share log entries. */
-export const makeClaims = Effect.fnUntraced(function* (
+export const make = Effect.fnUntraced(function* (
   leaseMs: number,
   commit: Commit,
   nextPosition: () => number
 ) {
   const database = yield* Database
   const { documents, host } = database
-  const random = yield* SecureRandom
   const writes = makeWrites(commit, host)
   const { release, remove, update } = writes
   const { drop, hold, ...leases } = yield* makeLeases(leaseMs, (job) => update(job, dueIn(leaseMs)))
-
-  const holdClaimed = (before: Job, claim: string, version: number, sentMs: number) => {
-    const { attempts, deliveries = 0 } = before
-    return hold(
-      { ...before, claim, attempts: attempts + 1, deliveries: deliveries + 1 },
-      version,
-      sentMs
-    )
-  }
-
-  /** Leases up to `limit` of the earliest due jobs. Each must go to `finish` or `giveBack`. */
-  const claim = Effect.fnUntraced(function* (queue: string, limit: number) {
-    const [startMs, id] = [yield* monotonicMs, yield* random.ulid]
-    const { found = [], version } = yield* documents.execute({
-      _tag: "UpdateDocuments",
-      collection,
-      filter: { state: "pending", queue },
-      sort: earliestFirst,
-      // Matches only a job whose `at` is at or before the log time.
-      due: "at",
-      limit,
-      ...claimOf(id, leaseMs),
-      returning: "before"
-    })
-    return found.map(({ document }) => holdClaimed(document as Job, id, version, startMs))
-  })
 
   /** The next job of a key goes behind all that are due, so that a long line holds up no other. */
   const passOn = (key: string) =>
@@ -328,7 +271,7 @@ export const makeClaims = Effect.fnUntraced(function* (
     return writes.undoClaim(held.job)
   }
 
-  return { ...leases, update, claim, holdClaimed, newClaim: random.ulid, finish, giveBack }
+  return { ...leases, hold, update, finish, giveBack }
 })
 
 /** Builds a function that makes the waiting jobs of a queue due, since a new worker may be able to read them. */

@@ -4,7 +4,7 @@ import { toWellFormed } from "@distri/store/value/Text"
 import * as Arr from "effect/Array"
 import * as Duration from "effect/Duration"
 import * as Predicate from "effect/Predicate"
-import type * as Queue from "../../Queue.ts"
+import type * as Queue from "./options.ts"
 import { count } from "../transact/attempts.ts"
 import type { Limits } from "./controls.ts"
 

@@ -1,9 +1,10 @@
 /** This node's view of the jobs of one queue with lanes: which lanes have jobs, and which jobs have a claim. */
-import type { Documents, Found } from "@distri/core/database/protocol/Documents"
+import type { Documents } from "@distri/core/database/protocol/Documents"
 import type { Change } from "@distri/store/watch/Change"
 import * as Effect from "effect/Effect"
 import { fromLocalReplica, type Job, Jobs } from "../storage/collections.ts"
 import { groupOf, Lanes } from "./pure/Lanes.ts"
+import { countByGroup } from "./pure/Planner.ts"
 import type { LogClock } from "./logClock.ts"
 import { Mirror, readAll } from "./mirror.ts"
 
@@ -29,17 +30,6 @@ export const lanesAfter = (documents: Documents, queue: string, after: string, l
     ),
     ({ found }) => [...new Set(found.map(({ document }) => (document as Job).lane!))]
   )
-
-export const countByGroup = (
-  claimed: Iterable<Pick<Found<Job>, "document">>
-): ReadonlyMap<string, number> => {
-  const counts = new Map<string, number>()
-  for (const { document } of claimed) {
-    const group = groupOf(document.lane ?? "")
-    counts.set(group, (counts.get(group) ?? 0) + 1)
-  }
-  return counts
-}
 
 export class QueueView {
   /** A job occupies a slot exactly while it has a claim (WF95). `seenMs` is that of the last renewal. */
@@ -83,6 +73,10 @@ export class QueueView {
     this.claimed.invalidate()
     this.hasLanes = false
     this.mayLackLanes = true
+  }
+
+  get runningByGroup(): ReadonlyMap<string, number> {
+    return countByGroup(Array.from(this.claimed.all.values(), ({ document }) => document))
   }
 
   get isLoaded(): boolean {

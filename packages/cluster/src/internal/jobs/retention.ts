@@ -6,7 +6,7 @@ import * as Num from "effect/Number"
 import { idsPerFilterMax, type Job, Jobs, valuesOf } from "../storage/collections.ts"
 import type { Retention } from "../workflows/retention.ts"
 import * as Sweep from "../storage/sweep.ts"
-import { openStates } from "./queueStore.ts"
+import { openStates } from "./stored.ts"
 
 type EndState = "completed" | "failed"
 

@@ -11,8 +11,14 @@ import * as Latch from "effect/Latch"
 import * as PersistedQueue from "effect/persistence/PersistedQueue"
 import { WorkflowEngine } from "effect/workflow/WorkflowEngine"
 import type * as Schema from "effect/Schema"
-import type { Services } from "../../ClusterDistri.ts"
-import type { OperationsOfOffer } from "./queueStore.ts"
+import type { OperationsOfOffer } from "./offers.ts"
+
+type Services =
+  | Sharding
+  | WorkflowEngine
+  | MessageStorage
+  | PersistedQueue.PersistedQueueFactory
+  | PersistedQueue.PersistedQueueStore
 
 /** A node's running Effect Cluster. */
 export interface Runner {

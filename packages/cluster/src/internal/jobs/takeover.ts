@@ -8,7 +8,7 @@
  * **Gotchas**
  *
  * A job may be what has ended its process, and the lease gives that node time to restart before the job ends the
- * next (`pure/Poison.ts`). That is why a job is not signed at once, and never after a crash.
+ * next (`leases/pure/Poison.ts`). That is why a job is not signed at once, and never after a crash.
  */
 import { NodeRequests } from "@distri/core/cloud/NodeRequests"
 import { Database } from "@distri/core/database/node/Database"
@@ -19,7 +19,8 @@ import * as Stream from "effect/Stream"
 import { fromLocalReplica, type Job, Jobs, open } from "../storage/collections.ts"
 import { dateOf } from "../storage/envelopes.ts"
 import { followJobs } from "./changes.ts"
-import { type Claims, dueIn, earliestFirst } from "./outcomes.ts"
+import type { Outcomes } from "./outcomes.ts"
+import { dueIn, earliestFirst } from "./stored.ts"
 
 const tickMs = 200
 /** Ticks, and not a time, so that a stalled process proves nothing. */
@@ -43,7 +44,7 @@ const all = { concurrency: "unbounded", discard: true } as const
 
 export type Signer = Effect.Success<ReturnType<typeof makeSigner>>
 
-export const makeSigner = Effect.fnUntraced(function* ({ update }: Claims) {
+export const makeSigner = Effect.fnUntraced(function* ({ update }: Outcomes) {
   const process = (yield* NodeRequests).processes?.self
   const ticksOf = new Map<Job, number>()
   const sign = (job: Job) =>
@@ -68,7 +69,7 @@ export const makeSigner = Effect.fnUntraced(function* ({ update }: Claims) {
 })
 
 /** Watches until the scope closes. Returns a function that adds the jobs of a queue that were signed before. */
-export const watchSigners = Effect.fnUntraced(function* ({ update }: Claims, leaseMs: number) {
+export const watchSigners = Effect.fnUntraced(function* ({ update }: Outcomes, leaseMs: number) {
   const { host } = yield* Database
   const { processes } = yield* NodeRequests
   const stored = yield* open(Jobs)

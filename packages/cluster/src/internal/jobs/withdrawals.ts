@@ -5,8 +5,8 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import { type Job, Jobs } from "../storage/collections.ts"
 import { hashOf } from "../storage/envelopes.ts"
-import { CurrentJob } from "./consumer.ts"
-import type { Offer } from "./queueStore.ts"
+import { CurrentJob } from "../storage/currentWork.ts"
+import type { Offer } from "./offers.ts"
 
 export const needsMutation = (verb: "withdraw" | "replace", name: string) =>
   Effect.die(

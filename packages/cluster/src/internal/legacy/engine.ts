@@ -14,7 +14,12 @@ import { type WorkflowEngine, WorkflowInstance } from "effect/workflow/WorkflowE
 import { ResultUnreadable, RunCancelled, StepNameReused, WorkDeleted } from "../../ClusterError.ts"
 import { ownPayload } from "../storage/ownPayload.ts"
 import { retryTransient } from "../storage/collections.ts"
-import { Cancellation, currentInstance, entityOfInstance, type Instance } from "../storage/currentWork.ts"
+import {
+  Cancellation,
+  currentInstance,
+  entityOfInstance,
+  type Instance
+} from "../storage/currentWork.ts"
 import { racePrefix } from "../storage/effectInternals.ts"
 import { entityOfRun, shorten } from "../storage/envelopes.ts"
 import type { MessageReads } from "../entities/messageReads.ts"

@@ -12,12 +12,10 @@ import { asText, compareIds, dateOf, envelopeOf, timeOf } from "../storage/envel
 import { checkWorkflow, entitiesOf, noSuchRun, type Reference } from "../workflows/operator.ts"
 import type { Outcome } from "../workflows/outcomes.ts"
 import { awaitedBy, masked, stepsMax } from "../workflows/showRuns.ts"
-import {
-  defaultLimit,
-  findSimilar,
-  notFound,
-  type Parts as OperatorParts
-} from "../operator/parts.ts"
+import { defaultLimit, findSimilar, notFound } from "../storage/lookups.ts"
+import type { Entities } from "../entities/entities.ts"
+import type * as SteerMessages from "../entities/steerMessages.ts"
+import type { Messages } from "../entities/messageStorage.ts"
 import { parentKey } from "../storage/effectInternals.ts"
 import { hasEnded, outcomeOf } from "./envelopes.ts"
 import type { RunRequests } from "./runRequests.ts"
@@ -25,7 +23,9 @@ import type { Runs } from "./runs.ts"
 import { heldOf, stateOf, type WithRun } from "./runTable.ts"
 import { stepOf } from "./steps.ts"
 
-export interface Parts extends OperatorParts {
+export interface Parts extends SteerMessages.Parts {
+  readonly entities: Entities
+  readonly messages: Messages
   readonly nextId: Effect.Effect<Snowflake>
   readonly runs: Runs
   readonly requests: RunRequests

@@ -6,7 +6,13 @@ import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"
 import * as Num from "effect/Number"
 import * as Stream from "effect/Stream"
-import { fromLocalReplica, idsPerFilterMax, open, type Request, Requests } from "../storage/collections.ts"
+import {
+  fromLocalReplica,
+  idsPerFilterMax,
+  open,
+  type Request,
+  Requests
+} from "../storage/collections.ts"
 import { hashOf } from "../storage/envelopes.ts"
 import { deleteAll, deletePage, type Group, requestsPerBatchMax } from "../entities/deletion.ts"
 import { timerType } from "../storage/effectInternals.ts"

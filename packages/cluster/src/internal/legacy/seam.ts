@@ -2,31 +2,35 @@
  * Effect's cluster engine, in which release 0.1.0 keeps its runs. It serves a cloud until the switch to the journal
  * (`handover.ts`), and hands its runs over then (`importRuns.ts`). With no run left, it reads and polls nothing (WF44).
  *
- * The rest of the package knows this folder only by this file. Most members wrap a part of the journal, so a release
- * that no longer upgrades from 0.1.0 drops the folder and uses those parts as they are.
+ * Only `runner/entityEngine.ts` imports this folder, and only in a cloud that needs it. Most members wrap a part of the
+ * journal.
  */
+import type { Database } from "@distri/core/database/node/Database"
 import * as ClusterWorkflowEngine from "effect/cluster/ClusterWorkflowEngine"
 import type * as Envelope from "effect/cluster/Envelope"
 import type { MessageStorage } from "effect/cluster/MessageStorage"
 import type * as Reply from "effect/cluster/Reply"
+import type { Sharding } from "effect/cluster/Sharding"
+import type { SecureRandom } from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
+import type { Scope } from "effect/Scope"
 import { WorkflowEngine } from "effect/workflow/WorkflowEngine"
 import type { Request } from "../storage/collections.ts"
 import { entityOfInstance, type Instance } from "../storage/currentWork.ts"
 import { interruptSignal, isClosed, workflowPrefix } from "../storage/effectInternals.ts"
-import type * as JournalOperator from "../workflows/operator.ts"
-import type * as JournalRetention from "../workflows/retention.ts"
+import type * as Journal from "../workflows/operator.ts"
+import type { Retention as JournalRetention } from "../workflows/retention.ts"
 import type { Store } from "../workflows/store.ts"
 import type { Entities } from "../entities/entities.ts"
 import type { MessageReads } from "../entities/messageReads.ts"
-import type { Parts as OperatorParts } from "../operator/parts.ts"
+import type { RunMessages } from "../entities/runMessages.ts"
 import type { Ownership } from "../leases/runnerStorage.ts"
 import { interruptibleInCompensation } from "./compensations.ts"
 import * as Engine from "./engine.ts"
 import * as RunEntities from "./entities.ts"
 import { cancellationsFirst, describe, isOfWorkflow, isRun, outcomeOf } from "./envelopes.ts"
-import { makeSwitch } from "../workflows/handover.ts"
+import type { Switch } from "../workflows/handover.ts"
 import * as Holds from "./holds.ts"
 import * as ImportRuns from "./importRuns.ts"
 import type { Parts } from "./listRuns.ts"
@@ -39,21 +43,40 @@ import * as Runs from "./runs.ts"
 import { movingCause } from "./runTable.ts"
 import * as Suspension from "./suspension.ts"
 
-interface Options {
+export interface Options {
   readonly ownership: Ownership
   readonly reads: MessageReads
   readonly store: Store
+  readonly handover: Switch
 }
 
 export type Retention = ReturnType<typeof BothRetention.make>
 export type Operator = Effect.Success<ReturnType<typeof BothOperator.make>>
-export type EntityEngine = Effect.Success<ReturnType<typeof make>>
+
+type Engine = WorkflowEngine["Service"]
+type Storage = MessageStorage["Service"]
+
+export interface EntityEngine extends RunMessages {
+  /** The engine that programs get. */
+  readonly layer: <E, R>(
+    journal: Effect.Effect<Engine, E, R>
+  ) => Layer.Layer<WorkflowEngine, E, Exclude<R, Scope> | Sharding | MessageStorage>
+  readonly retention: (journal: JournalRetention) => Retention
+  /** Whether the switch is made, and every run is in the journal. */
+  readonly isEmpty: () => boolean
+  readonly deleteExpired: (beforeMs: number) => ReturnType<typeof BothRetention.deleteExpired>
+  readonly operator: (
+    journal: Journal.Operator,
+    given: Omit<Parts, "runs" | "requests" | "registered">
+  ) => Effect.Effect<Operator, never, Database>
+  readonly storage: (storage: Storage) => Effect.Effect<Storage, never, Scope | SecureRandom>
+  readonly entities: (plain: Entities) => Entities
+}
 
 export const make = Effect.fnUntraced(function* (options: Options) {
-  const handover = yield* makeSwitch
+  const { handover } = options
   const base = {
     ...options,
-    handover,
     runs: yield* Runs.make(options.reads, handover),
     requests: yield* RunRequests.make,
     registered: new Set<string>(),
@@ -62,44 +85,37 @@ export const make = Effect.fnUntraced(function* (options: Options) {
   }
   const parts = { ...base, importer: yield* ImportRuns.make(base) }
 
-  return {
-    /** The engine that programs get. */
-    layer: <E, R>(journal: Effect.Effect<WorkflowEngine["Service"], E, R>) =>
+  const engine: EntityEngine = {
+    layer: (journal) =>
       Layer.effect(
         WorkflowEngine,
         Effect.gen(function* () {
           return route(Engine.guard(yield* WorkflowEngine, parts), yield* journal, parts)
         })
       ).pipe(Layer.provide(ClusterWorkflowEngine.layer)),
-    retention: (journal: JournalRetention.Retention) => BothRetention.make(journal, parts),
-    /** Whether the switch is made, and every run is in the journal. */
+    retention: (journal) => BothRetention.make(journal, parts),
     isEmpty: parts.importer.isDone,
-    deleteExpired: (beforeMs: number) => BothRetention.deleteExpired(parts, beforeMs),
-    operator: (journal: JournalOperator.Operator, given: OperatorParts & Pick<Parts, "nextId">) =>
-      BothOperator.make(journal, { ...given, ...parts }),
-    storage: (storage: MessageStorage["Service"]) =>
-      Holds.make(MovedWaits.guard(storage, parts), parts),
-    entities: (plain: Entities) => RunEntities.make(plain, handover),
+    deleteExpired: (beforeMs) => BothRetention.deleteExpired(parts, beforeMs),
+    operator: (journal, given) => BothOperator.make(journal, { ...given, ...parts }),
+    storage: (storage) => Holds.make(MovedWaits.guard(storage, parts), parts),
+    entities: (plain) => RunEntities.make(plain, handover),
     isOfWorkflow,
     isRun,
     /** The steps of a run start and end with it, so only the deliveries of the run count as crashes (WF13). */
     isCounted: (request: Request) => !isOfWorkflow(request.entityType) || isRun(request),
     cancellationsFirst,
     describe,
-    /** Lets a run wait that has met something of another release (WF12). */
     hold: (run: Instance, cause: string) => void parts.unreadable.set(entityOfInstance(run), cause),
-    /** Wraps a call to an entity. */
     guardCall: interruptibleInCompensation,
     traitsOf,
-    /** What a request stores with its final reply. */
     fieldsOfEnd: (request: Request, reply: Reply.Encoded): Effect.Effect<object> =>
       isOfWorkflow(request.entityType)
         ? fieldsOfEnd(parts.awaited, request, reply)
         : Effect.succeed({})
   }
+  return engine
 })
 
-/** How a request to a run or its timers differs from a message. Undefined for a message. */
 const traitsOf = (envelope: Envelope.PartialRequestEncoded, sender: Instance | undefined) => {
   const { address, payload, tag } = envelope
   if (!address.entityType.startsWith(workflowPrefix)) return undefined

@@ -10,9 +10,10 @@ import { dateOf } from "../storage/envelopes.ts"
 import * as Controls from "../jobs/controls.ts"
 import type { Controller, ControlsView } from "../jobs/controlsView.ts"
 import * as Policy from "../jobs/policy.ts"
-import { claimedIn, countByGroup } from "../jobs/queueView.ts"
+import { claimedIn } from "../jobs/queueView.ts"
+import { countByGroup } from "../jobs/pure/Planner.ts"
 import { defaultPriority, groupOf, laneOf, priorities, priorityOf } from "../jobs/pure/Lanes.ts"
-import { findSimilar, refuse } from "./parts.ts"
+import { findSimilar, refuse } from "../storage/lookups.ts"
 
 const pausedGroupsMax = 100
 const inLaneOrder = jobIndexes.lanes.keys.map((path) => [path, 1] as const)
@@ -63,7 +64,7 @@ export const makeDescribe = Effect.fnUntraced(function* (
   const claimed = Policy.limitsRunning(declared)
     ? yield* Stream.runCollect(claimedIn(documents, queue))
     : []
-  const running = countByGroup(claimed)
+  const running = countByGroup(claimed.map(({ document }) => document))
   const ofQueue = view.roomOf(queue, declared.limits, claimed.length)
   const nowMs = view.clock.now()
 

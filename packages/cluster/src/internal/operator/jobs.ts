@@ -27,12 +27,12 @@ import {
 } from "../storage/collections.ts"
 import { asText, hashOf } from "../storage/envelopes.ts"
 import type { Controller } from "../jobs/controlsView.ts"
-import { dueIn, earliestFirst, itemOf } from "../jobs/outcomes.ts"
+import { cancellationOf, dueIn, earliestFirst, itemOf } from "../jobs/stored.ts"
 import { noRoom } from "../jobs/fullDatabase.ts"
-import { cancellationOf } from "../jobs/queueStore.ts"
 import * as Tally from "../storage/tally.ts"
 import * as Flow from "./flow.ts"
-import { defaultLimit, didYouMean, findSimilar, notFound, type Parts, refuse } from "./parts.ts"
+import { defaultLimit, didYouMean, findSimilar, notFound, refuse } from "../storage/lookups.ts"
+import type { Parts } from "./parts.ts"
 
 const { collection } = Jobs
 const storedStates = ["pending", "queued", "completed", "failed"] as const

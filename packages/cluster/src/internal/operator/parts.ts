@@ -5,13 +5,11 @@ import {
   WorkNotFound
 } from "@distri/core/cloud/workflows/WorkflowServices"
 import { redirect } from "@distri/core/rpc/RequestContext"
-import { nearNames } from "@distri/core/unstable/nearNames"
-import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"
 import * as Predicate from "effect/Predicate"
 import type * as Schema from "effect/Schema"
 import { isTransient } from "../storage/collections.ts"
-import type { EntityEngine } from "../legacy/seam.ts"
+import type { RunMessages } from "../entities/runMessages.ts"
 import type { Controller } from "../jobs/controlsView.ts"
 import type { Deletion } from "../entities/deletion.ts"
 import type { Entities } from "../entities/entities.ts"
@@ -24,7 +22,7 @@ export interface Parts {
   readonly deletion: Deletion
   readonly messages: Messages
   readonly entities: Entities
-  readonly entityEngine: EntityEngine
+  readonly entityEngine: RunMessages
   /** The queues that this node knows, by the hash of their name. */
   readonly queueNames: ReadonlyMap<string, string>
   /** The schemas of the queues that this node has used, by name. */
@@ -33,36 +31,6 @@ export interface Parts {
   readonly bytesMax: number
   readonly keepMs: number
 }
-
-export const defaultLimit = 50
-
-export const refuse = (message: string) => Effect.fail(new ActionRefused({ message }))
-
-/** `known`: the names that exist. */
-export const notFound = (what: string, known: ReadonlyArray<string> = []) => {
-  const others = known.length > 0 ? `; there are ${known.toSorted().slice(0, 20).join(", ")}` : ""
-  return Effect.fail(new WorkNotFound({ message: `there is no ${what}${others}` }))
-}
-
-/** Keeps each lookup short, so that other work runs in between. */
-const namesPerLookupMax = 80
-
-/** Finds an existing name near `name`, at a cost that does not grow with the number of names (WF108). */
-export const findSimilar = Effect.fnUntraced(function* <E, R>(
-  name: string,
-  firstExisting: (names: ReadonlyArray<string>) => Effect.Effect<string | undefined, E, R>
-) {
-  for (const names of Arr.chunksOf(nearNames(name), namesPerLookupMax)) {
-    const found = yield* firstExisting(names)
-    if (found !== undefined) return found
-    yield* Effect.yieldNow
-  }
-  return undefined
-})
-
-/** The end of an error message. */
-export const didYouMean = (similar: string | undefined) =>
-  similar === undefined ? "" : `; did you mean ${JSON.stringify(similar)}?`
 
 type Declared = ActionRefused | NoRunner | WorkNotFound
 

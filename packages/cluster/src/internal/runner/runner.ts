@@ -16,8 +16,7 @@ import * as Option from "effect/Option"
 import type * as Schema from "effect/Schema"
 import { WorkflowEngine } from "effect/workflow/WorkflowEngine"
 import * as Collections from "../storage/collections.ts"
-import * as EntityEngine from "../legacy/seam.ts"
-import * as ExactValues from "../entities/exactValues.ts"
+import * as EntityEngine from "./entityEngine.ts"
 import { withoutLostJobs } from "../jobs/consumer.ts"
 import * as JobRetention from "../jobs/retention.ts"
 import * as Queues from "../jobs/queueStore.ts"
@@ -38,7 +37,10 @@ import * as Operator from "../operator/handlers.ts"
 import { makeCheckQuota } from "../storage/quota.ts"
 import * as Retention from "./retention.ts"
 import * as DistriRunnerStorage from "../leases/runnerStorage.ts"
-import { Blocks, makeBlocks } from "../transact/work.ts"
+import { Blocks, type FindWork, makeBlocks } from "../transact/work.ts"
+import { findJob } from "../jobs/receipts.ts"
+import { findMessage } from "../entities/receipts.ts"
+import { findRun } from "../workflows/receipts.ts"
 import * as Trials from "../leases/trials.ts"
 
 export interface Settings {
@@ -47,6 +49,10 @@ export interface Settings {
   readonly keepMs: number
   readonly sharding: ShardingConfig.ShardingConfig["Service"]
 }
+
+/** A job that an activity takes is work of its own. On the engine of 0.1.0, an activity is handled as a message. */
+const findWork: FindWork = (node, context) =>
+  findJob(node, context) ?? findRun(node, context, findMessage) ?? findMessage(node, context)
 
 /** Never completes, so it loses every race. */
 const warnWhileWaiting = Effect.logWarning(
@@ -117,7 +123,7 @@ export const make = Effect.fnUntraced(function* (settings: Settings) {
     const groups = settings.sharding.assignedShardGroups
     const shardGroup = groups.includes("default") ? "default" : groups[0]
     yield* registerSingleton("distri/retention", retention, { shardGroup })
-    const ofQueues = { queueNames: queues.names, controller: queues.flow.controller }
+    const ofQueues = { queueNames: queues.names, controller: queues.controller }
     const forOperator = { ...parts, ...settings, ...ofQueues, nextId: getSnowflake }
     const ofJournal = yield* JournalOperator.make(
       store,
@@ -134,8 +140,8 @@ export const make = Effect.fnUntraced(function* (settings: Settings) {
     registerEntity: entities.register(sharding, cron)
   })
   const layer = Layer.effectDiscard(start).pipe(
-    Layer.provideMerge([engine, ExactValues.layerQueues(queues.store, parts.queueSchemas)]),
-    Layer.provideMerge(Layer.succeed(Blocks, yield* makeBlocks(parts.ownership))),
+    Layer.provideMerge([engine, Queues.layer(queues.store, parts.queueSchemas)]),
+    Layer.provideMerge(Layer.succeed(Blocks, yield* makeBlocks(parts.ownership, findWork))),
     Layer.provideMerge(Layer.effect(Sharding.Sharding, Sharding.Sharding.useSync(guardSharding))),
     Layer.provide(RunnerServer.layer),
     Layer.provideMerge(Sharding.layer),

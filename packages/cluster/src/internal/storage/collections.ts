@@ -1,5 +1,5 @@
 /**
- * The stored format of Effect Cluster: five system collections, which clients can neither read nor write.
+ * The stored format of Effect Cluster: system collections, which clients can neither read nor write.
  * Below them are the functions that all their writers share.
  *
  * Payloads are stored as JSON text, because documents do not allow every field name. Names that users choose
@@ -134,6 +134,23 @@ export class Replies extends Collection.make(`${prefix}replies`, {
   }),
   indexes: [{ name: "request", keys: ["request", "sequence"] }]
 }) {}
+
+/** `workflows/store.ts` has the types of runs and steps. No schema checks them on each read. */
+const document = Schema.Struct({ _id: Schema.String })
+export const Runs = Collection.make(`${prefix}runs`, {
+  document: Schema.Struct({
+    _id: Schema.String,
+    workflow: Schema.String,
+    state: Schema.String,
+    at: Schema.Number,
+    startedAt: Schema.Number
+  }),
+  indexes: [
+    { name: "due", keys: ["state", "at"] },
+    { name: "list", keys: ["workflow", "state", "startedAt"] }
+  ]
+})
+export const Steps = Collection.make(`${prefix}steps`, { document })
 
 /** One per element of a `PersistedQueue`. */
 export class Jobs extends Collection.make(`${prefix}jobs`, {

@@ -1,9 +1,10 @@
-/** The run of a workflow in which a fiber works, or for which it waits. */
+/** The job or the run of a workflow in which a fiber works, or for which it waits. */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import { WorkflowInstance } from "effect/workflow/WorkflowEngine"
 import type { RunCancelled } from "../../ClusterError.ts"
+import type { Job } from "./collections.ts"
 import { entityOfRun } from "./envelopes.ts"
 
 export type Instance = WorkflowInstance["Service"]
@@ -30,3 +31,21 @@ export const currentInstance = Effect.map(
 export class Cancellation extends Context.Service<Cancellation, RunCancelled>()(
   "@distri/cluster/Cancellation"
 ) {}
+
+/** A job as its claim has left it. Its worker holds it for as long as the stored job has this `claim`. */
+export type ClaimedJob = Job & {
+  readonly claim: string
+  readonly isLeased: Effect.Effect<boolean>
+  /** Whether one of its transactions has tried to. */
+  hasReplacedItself?: boolean
+  /** After a failure: its decoded value, so that the log can mask its secrets. */
+  readonly decoded: { value?: unknown }
+}
+
+/** The job whose handler this fiber runs. */
+export const CurrentJob = Context.Reference<ClaimedJob | undefined>("@distri/cluster/CurrentJob", {
+  defaultValue: () => undefined
+})
+
+/** The defect that ends an attempt whose worker no longer has the job. */
+export class JobLost extends Error {}

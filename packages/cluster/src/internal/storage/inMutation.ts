@@ -10,8 +10,7 @@ import { MessageStorage } from "effect/cluster/MessageStorage"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Tracer from "effect/Tracer"
-import { Jobs, Leases, Locks, Requests } from "./collections.ts"
-import { Runs, Steps } from "../workflows/store.ts"
+import { Jobs, Leases, Locks, Requests, Runs, Steps } from "./collections.ts"
 import * as Transaction from "./transaction.ts"
 
 const definitions: ReadonlyArray<Any> = [Jobs, Leases, Locks, Requests, Runs, Steps]

@@ -6,7 +6,7 @@ import { Database } from "@distri/core/database/node/Database"
 import * as Effect from "effect/Effect"
 import { ClusterStorageFull } from "../../ClusterError.ts"
 import { prefix } from "./collections.ts"
-import { CurrentJob } from "../jobs/consumer.ts"
+import { CurrentJob } from "./currentWork.ts"
 
 /** `isFollowUp`: the work belongs to a run or a cron job that was accepted earlier. So does all that a job adds. */
 export type CheckQuota = (isFollowUp: boolean) => Effect.Effect<void, ClusterStorageFull>

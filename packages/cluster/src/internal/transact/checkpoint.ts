@@ -2,20 +2,11 @@
 import * as LocalMutations from "@distri/core/unstable/functions/node/LocalMutations"
 import * as Verdict from "@distri/core/Verdict"
 import * as Cause from "effect/Cause"
-import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
-import { WorkflowEngine, WorkflowInstance } from "effect/workflow/WorkflowEngine"
-import { IsInActivity } from "../storage/currentWork.ts"
-import { CurrentJob } from "../jobs/consumer.ts"
-import { CurrentReplay } from "../workflows/replay.ts"
-import { CurrentMessage } from "../entities/entities.ts"
+import { WorkflowEngine } from "effect/workflow/WorkflowEngine"
 import { commitOnce, type Receipt } from "./commit.ts"
-import { fenceOfJob, fenceOfMessage, type Node } from "../entities/receipts.ts"
-import { fenceOfRun } from "../workflows/receipts.ts"
-import { Blocks, noEngine } from "./work.ts"
-
-const refuse = (issue: string) => Effect.die(new Error(issue))
+import { currentWork, noEngine, refuse } from "./work.ts"
 
 export const checkpointInWork = Effect.fnUntraced(function* (block: unknown) {
   if (!Effect.isEffect(block) && typeof block !== "function")
@@ -23,9 +14,8 @@ export const checkpointInWork = Effect.fnUntraced(function* (block: unknown) {
   const enclosing = yield* LocalMutations.enclosing
   if (enclosing !== undefined)
     return yield* refuse(`checkpoint is refused inside a ${enclosing}, which can use db directly`)
-  const context = yield* Effect.context<never>()
-  const node = Context.getOrUndefined(context, Blocks)
-  const fence = node && fenceIn(context, node)
+  const { node, work } = yield* currentWork
+  const fence = work?.fence()
   if (fence === undefined)
     return yield* refuse(
       "checkpoint runs only in a job, an activity, a cron run or a persisted message; use transact in the body of a workflow, and a Mutation elsewhere"
@@ -41,17 +31,6 @@ export const checkpointInWork = Effect.fnUntraced(function* (block: unknown) {
   })
   return yield* commitFenced(node!.run, fence, checked)
 })
-
-const fenceIn = (context: Context.Context<never>, node: Node): Receipt | undefined => {
-  const job = Context.get(context, CurrentJob)
-  if (job !== undefined) return fenceOfJob(node, job)
-  const instance = Context.getOrUndefined(context, WorkflowInstance)
-  if (instance !== undefined && !Context.get(context, IsInActivity)) return undefined
-  const replay = Context.getOrUndefined(context, CurrentReplay)
-  if (replay !== undefined) return fenceOfRun(node, replay, instance!)
-  const message = Context.get(context, CurrentMessage)
-  return message && fenceOfMessage(node, message)
-}
 
 /** The results stay in memory. The commit has only the number of the run of `body` that it belongs to. */
 export const commitFenced = <A, E>(

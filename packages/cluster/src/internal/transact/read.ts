@@ -4,11 +4,9 @@ import * as Verdict from "@distri/core/Verdict"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import { currentInstance, IsInActivity } from "../storage/currentWork.ts"
-import { Blocks } from "./work.ts"
+import { Blocks, refuse } from "./work.ts"
 
 const who = "a block of read"
-
-const refuse = (issue: string) => Effect.die(new Error(issue))
 
 export const readInWork = Effect.fnUntraced(function* (block: unknown) {
   if (!Effect.isEffect(block) && typeof block !== "function")

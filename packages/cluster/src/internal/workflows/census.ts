@@ -6,7 +6,7 @@ import type { RunState } from "@distri/core/cloud/workflows/Work"
 import { Database } from "@distri/core/database/node/Database"
 import type { Documents } from "@distri/core/database/protocol/Documents"
 import * as Effect from "effect/Effect"
-import { fromLocalReplica, valuesOf } from "../storage/collections.ts"
+import { fromLocalReplica, Runs, valuesOf } from "../storage/collections.ts"
 import * as Tally from "../storage/tally.ts"
 import { wholeState } from "./shrunk.ts"
 import * as Store from "./store.ts"
@@ -44,14 +44,7 @@ export const oldestOpenMsOf = (documents: Documents, workflow: string) =>
 
 /** Makes an effect with the same for all workflows. */
 export const oldestOpenMs = Effect.map(Database, ({ documents }) =>
-  valuesOf(
-    documents,
-    Store.Runs,
-    { workflow: { $gte: "" } },
-    "workflow",
-    "state",
-    "startedAt"
-  ).pipe(
+  valuesOf(documents, Runs, { workflow: { $gte: "" } }, "workflow", "state", "startedAt").pipe(
     Effect.flatMap(Effect.forEach((workflow) => oldestOpenMsOf(documents, workflow))),
     Effect.map((all) => Math.min(...all))
   )

@@ -3,7 +3,7 @@
  *
  * The _switch_ is the log's language 4. It is enabled only once every node has it, and it stops an earlier release.
  * Until then all runs are Effect's, and the cloud can roll back. A node that has applied the switch starts no step on
- * Effect's engine (`route.ts`). Each old run so comes to rest, and is then imported (`importRuns.ts`).
+ * Effect's engine (`legacy/route.ts`). Each old run so comes to rest, and is then imported (`legacy/importRuns.ts`).
  */
 import { Database } from "@distri/core/database/node/Database"
 import { restartsOften } from "@distri/core/RestartsOften"

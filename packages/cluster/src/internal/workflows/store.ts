@@ -5,32 +5,22 @@
  * A run that executes has a _claim_, which names its owner's lease. Each write of the owner checks both.
  */
 import type { RunState } from "@distri/core/cloud/workflows/Work"
-import * as Collection from "@distri/core/database/collection/Collection"
+import type * as Collection from "@distri/core/database/collection/Collection"
 import { Database } from "@distri/core/database/node/Database"
 import type { Found } from "@distri/core/database/protocol/Documents"
 import type { Fields, SingleOperation, UpdateDocument } from "@distri/store/command/Command"
 import * as Effect from "effect/Effect"
-import * as Schema from "effect/Schema"
-import { fromLocalReplica, getLocal, open, prefix, retryTransient } from "../storage/collections.ts"
+import {
+  fromLocalReplica,
+  getLocal,
+  open,
+  retryTransient,
+  Runs,
+  Steps
+} from "../storage/collections.ts"
 import { hashOf } from "../storage/envelopes.ts"
 import { expand } from "./shrunk.ts"
 
-/** The types below describe the documents. No schema checks them on each read. */
-const document = Schema.Struct({ _id: Schema.String })
-export const Runs = Collection.make(`${prefix}runs`, {
-  document: Schema.Struct({
-    _id: Schema.String,
-    workflow: Schema.String,
-    state: Schema.String,
-    at: Schema.Number,
-    startedAt: Schema.Number
-  }),
-  indexes: [
-    { name: "due", keys: ["state", "at"] },
-    { name: "list", keys: ["workflow", "state", "startedAt"] }
-  ]
-})
-export const Steps = Collection.make(`${prefix}steps`, { document })
 export const [runs, steps] = [Runs.collection, Steps.collection]
 
 export type Run = {

@@ -1,117 +1,124 @@
-/** Chooses the next jobs of a queue with lanes, on this node's replica. `laneClaims.ts` commits the choice. */
-import type { Documents, Found } from "@distri/core/database/protocol/Documents"
-import * as Effect from "effect/Effect"
-import { fromLocalReplica, type Job, Jobs } from "../../storage/collections.ts"
-import { earliestFirst } from "../outcomes.ts"
-import { groupOf, inTurns, priorities } from "./Lanes.ts"
-import type { Limits } from "../controls.ts"
-import type { ControlsView } from "../controlsView.ts"
-import { countByGroup, type QueueView } from "../queueView.ts"
+/**
+ * Chooses the next jobs of a queue, from its waiting jobs, its limits and the time (WF95 to WF98).
+ *
+ * Priorities go first to last, and the lanes of one priority take turns (`Lanes.ts`). The planner does no I/O: it
+ * yields the lanes that it has to see, and gets their first jobs. So a plan reads about as many jobs as it chooses,
+ * however many wait (WF103).
+ */
+import { groupOf, inTurns, type Lanes, priorities, priorityOf } from "./Lanes.ts"
+import type { Room } from "./Rate.ts"
 
-/** The first due jobs of a lane. */
-interface Head {
+export interface Job {
   readonly lane: string
-  readonly jobs: ReadonlyArray<Found<Job>>
-  /** Whether the lane has further due jobs that its group may start. */
-  readonly hasMore: boolean
-  /** Lets the lane sleep, if it has no further due job. Call it once `jobs` are claimed. */
-  readonly onClaimed: () => void
+  readonly dueMs: number
 }
 
-export interface Plan {
-  /** In the order of their turns. Every prefix keeps the limits too. */
-  readonly jobs: ReadonlyArray<Found<Job>>
-  readonly onClaimed: (jobs: ReadonlyArray<Found<Job>>) => void
-}
-
-interface Options {
-  readonly documents: Documents
-  readonly controls: ControlsView
-  readonly view: QueueView
-  readonly groupLimits: Limits
+export interface Input {
+  readonly nowMs: number
+  /** The most jobs to choose. It includes the limits of the whole queue. */
+  readonly limit: number
+  readonly lanes: Pick<Lanes, "circle">
   /** By priority: the lane that was served last. */
   readonly turns: ReadonlyArray<string>
+  readonly roomOf: (group: string) => Room
 }
 
-/** Returns a function that reads up to `limit` jobs of a lane, of whose group `planned` jobs are chosen already. */
-const makeReadHead = ({ controls, documents, groupLimits, view }: Options) => {
-  const { claimed, lanes } = view
-  const { version } = lanes
-  const running = countByGroup(groupLimits.running === undefined ? [] : claimed.all.values())
-  return (lane: string, limit: number, planned: number) => {
-    const group = groupOf(lane)
-    const room = controls.roomOf(group, groupLimits, running.get(group) ?? 0)
-    const nowMs = controls.clock.now()
-    if (room.jobs === 0) lanes.rest(lane, version, nowMs + room.waitMs)
-    if (room.jobs <= planned) return Effect.undefined
-    const count = Math.min(limit, room.jobs - planned)
-    const filter = { state: "pending", lane, claim: { $exists: false } }
-    const reading = documents.read(
-      { collection: Jobs.collection, filter, sort: earliestFirst },
-      { ...fromLocalReplica, limit: count + 1 }
-    )
-    return Effect.map(reading, (page): Head | undefined => {
-      const found = page.found as ReadonlyArray<Found<Job>>
-      const due = found.filter(({ document }) => document.at.getTime() <= nowMs)
-      // A page also ends at its limit of bytes.
-      const isAllDue = due.length === found.length
-      const hasMoreDue = due.length > count || (isAllDue && page.next !== undefined)
-      const onClaimed = () => {
-        if (!hasMoreDue) lanes.rest(lane, version, found[due.length]?.document.at.getTime())
-      }
-      if (due.length === 0) return void onClaimed()
-      const jobs = due.slice(0, count)
-      return { lane, jobs, hasMore: hasMoreDue && planned + jobs.length < room.jobs, onClaimed }
-    })
-  }
+/** Asks for the earliest unclaimed jobs of a lane. */
+export interface Read {
+  readonly lane: string
+  readonly limit: number
 }
 
-/** Chooses up to `limit` jobs. It keeps the limits of groups, and the caller keeps those of the queue. */
-export const make = Effect.fnUntraced(function* (options: Options, limit: number) {
-  const readHead = makeReadHead(options)
-  const jobs: Array<Found<Job>> = []
-  const heads: Array<Head> = []
-  const planned = new Map<string, number>()
+export interface Page<J> {
+  readonly jobs: ReadonlyArray<J>
+  /** Whether further jobs follow. A page may end before its limit. */
+  readonly hasNext: boolean
+}
+
+/** A lane that has no job to start before `untilMs`, or none at all. With `after`, that holds once this job is claimed. */
+export interface Rest<J> {
+  readonly lane: string
+  readonly untilMs: number | undefined
+  readonly after?: J | undefined
+}
+
+export interface Plan<J> {
+  /** In the order of their turns. Every prefix keeps the limits too. */
+  readonly jobs: ReadonlyArray<J>
+  readonly rests: ReadonlyArray<Rest<J>>
+}
+
+export type Planning<J, A = Plan<J>> = Generator<ReadonlyArray<Read>, A, ReadonlyArray<Page<J>>>
+
+/** The first due jobs of a lane. */
+interface Head<J> {
+  readonly jobs: ReadonlyArray<J>
+  /** Whether the lane has further due jobs that its group may start. */
+  readonly hasMore: boolean
+}
+
+export function* plan<J extends Job>(input: Input): Planning<J> {
+  const [jobs, rests]: [Array<J>, Array<Rest<J>>] = [[], []]
   for (const priority of priorities) {
-    const circle = options.view.lanes.circle(priority, options.turns[priority - 1] || undefined)
-    const wanted = limit - jobs.length
-    const own: Array<Head> = []
-    while (own.length < wanted) {
-      const lanes = take(circle, wanted - own.length)
-      if (lanes.length === 0) break
-      const each = Math.ceil(wanted / (own.length + lanes.length))
-      const read = (lane: string) => readHead(lane, each, planned.get(groupOf(lane)) ?? 0)
-      const found = yield* Effect.forEach(lanes, read, { concurrency: "unbounded" })
-      own.push(...found.filter((head) => head !== undefined))
-    }
-    jobs.push(...inTurns(evenly(own)).slice(0, wanted))
-    heads.push(...own)
-    if (jobs.length === limit || own.some(({ hasMore }) => hasMore)) break
-    for (const head of own) {
-      const group = groupOf(head.lane)
-      planned.set(group, (planned.get(group) ?? 0) + head.jobs.length)
-    }
+    const wanted = input.limit - jobs.length
+    const heads = yield* readHeads(input, priority, wanted, countByGroup(jobs), rests)
+    // No lane gets more turns than one of which too few jobs were read.
+    const turns = Math.min(...heads.map((head) => (head.hasMore ? head.jobs.length : Infinity)))
+    jobs.push(...inTurns(heads.map((head) => head.jobs.slice(0, turns))).slice(0, wanted))
+    if (jobs.length === input.limit || turns < Infinity) break
   }
-  const onClaimed: Plan["onClaimed"] = (claimed) => {
-    const all = new Set(claimed)
-    for (const head of heads) if (all.has(head.jobs.at(-1)!)) head.onClaimed()
-  }
-  return { jobs, onClaimed } satisfies Plan as Plan
-})
-
-/** No lane gets more turns than one of which too few jobs were read. */
-const evenly = (heads: ReadonlyArray<Head>) => {
-  const turns = Math.min(...heads.map(({ hasMore, jobs }) => (hasMore ? jobs.length : Infinity)))
-  return heads.map(({ jobs }) => jobs.slice(0, turns))
+  return { jobs, rests }
 }
 
-/** Unlike `Iterator.take`, it leaves the iterator open. */
-const take = <A>(iterator: Iterator<A>, count: number) => {
-  const items: Array<A> = []
-  while (items.length < count) {
-    const next = iterator.next()
-    if (next.done) break
-    items.push(next.value)
+/** The turns of the next plan, once `jobs` are claimed. */
+export const turnsAfter = (jobs: ReadonlyArray<Job>, turns: ReadonlyArray<string>) =>
+  priorities.map(
+    (priority) =>
+      jobs.findLast(({ lane }) => priorityOf(lane) === priority)?.lane ?? turns[priority - 1] ?? ""
+  )
+
+export const countByGroup = (
+  jobs: Iterable<{ readonly lane?: string }>
+): ReadonlyMap<string, number> => {
+  const counts = new Map<string, number>()
+  for (const { lane = "" } of jobs) counts.set(groupOf(lane), (counts.get(groupOf(lane)) ?? 0) + 1)
+  return counts
+}
+
+/** Reads lanes in turn, until `wanted` of them have a due job. `planned` counts the jobs of higher priorities. */
+function* readHeads<J extends Job>(
+  { lanes, nowMs, roomOf, turns }: Input,
+  priority: number,
+  wanted: number,
+  planned: ReadonlyMap<string, number>,
+  rests: Array<Rest<J>>
+): Planning<J, ReadonlyArray<Head<J>>> {
+  const circle = lanes.circle(priority, turns[priority - 1] || undefined)
+  const heads: Array<Head<J>> = []
+  while (heads.length < wanted) {
+    const open: Array<{ lane: string; free: number }> = []
+    while (heads.length + open.length < wanted) {
+      const lane = circle.next().value
+      if (lane === undefined) break
+      const room = roomOf(groupOf(lane))
+      const free = room.jobs - (planned.get(groupOf(lane)) ?? 0)
+      if (room.jobs === 0) rests.push({ lane, untilMs: nowMs + room.waitMs })
+      else if (free > 0) open.push({ lane, free })
+    }
+    if (open.length === 0) break
+    const each = Math.ceil(wanted / (heads.length + open.length))
+    // One more job tells when the lane is due next.
+    const pages = yield open.map(({ free, lane }) => ({ lane, limit: Math.min(each, free) + 1 }))
+    for (const [at, { free, lane }] of open.entries()) {
+      const page = pages[at]!
+      const due = page.jobs.filter(({ dueMs }) => dueMs <= nowMs)
+      const jobs = due.slice(0, Math.min(each, free))
+      const hasMoreDue =
+        due.length > jobs.length || (due.length === page.jobs.length && page.hasNext)
+      if (!hasMoreDue)
+        rests.push({ lane, untilMs: page.jobs[due.length]?.dueMs, after: jobs.at(-1) })
+      if (jobs.length > 0) heads.push({ jobs, hasMore: hasMoreDue && jobs.length < free })
+    }
   }
-  return items
+  return heads
 }

@@ -2,8 +2,17 @@
 import { Database } from "@distri/core/database/node/Database"
 import * as Effect from "effect/Effect"
 import { ignoreObsolete } from "../storage/collections.ts"
-import { troubleFields, updateOf } from "../entities/requestUpdates.ts"
-import { notFound, type Parts, refuse } from "./parts.ts"
+import { troubleFields, updateOf } from "./requestUpdates.ts"
+import { notFound, refuse } from "../storage/lookups.ts"
+import type { Deletion } from "./deletion.ts"
+import type { MessageReads } from "./messageReads.ts"
+import type { RunMessages } from "./runMessages.ts"
+
+export interface Parts {
+  readonly reads: MessageReads
+  readonly deletion: Deletion
+  readonly entityEngine: RunMessages
+}
 
 export const make = Effect.fnUntraced(function* ({ deletion, entityEngine, reads }: Parts) {
   const { documents } = yield* Database

@@ -1,0 +1,84 @@
+/** The options of queues, and what a handler learns of its job. `Queue.ts` exports them. */
+import type * as Duration from "effect/Duration"
+import type * as Schedule from "effect/Schedule"
+
+/** In no period of the length `per` do more than `jobs` attempts start. @category configuration */
+export interface Rate {
+  readonly jobs: number
+  /** From 100 ms to 366 days. */
+  readonly per: Duration.Input
+}
+
+/** Limits for all nodes together. A job that waits for one uses no worker and no attempt. @category configuration */
+export interface Limits {
+  /** The most jobs that run at a time. A handler is then interrupted if its job is withdrawn, or loses its lease. */
+  readonly running?: number | undefined
+  /** One rate, or up to 8 that all apply. Retries count too. */
+  readonly rate?: Rate | ReadonlyArray<Rate> | undefined
+}
+
+/** @category configuration */
+export interface QueueOptions<Value = any> {
+  /** Names the group of a job, such as its tenant, in up to 256 characters. Groups take turns. */
+  readonly group?: ((job: Value) => string) | undefined
+  /** The limits of the whole queue. */
+  readonly limits?: Limits | undefined
+  /** The limits of each group. */
+  readonly groupLimits?: Limits | undefined
+  /** After so many failed attempts a job is given up, until an operator retries it. Default 10, or one more than `retrySchedule` has waits. */
+  readonly maxAttempts?: number | undefined
+  /** The waits between attempts. By default 1 s, and then twice the last, up to 5 minutes. If it ends, the job is given up. */
+  readonly retrySchedule?: Schedule.Schedule<unknown, number> | undefined
+}
+
+/** @category configuration */
+export interface OfferOptions {
+  /** The job starts no earlier than this time after its commit. */
+  readonly delay?: Duration.Input | undefined
+  /** Names the job, for `withdraw`. A queue has one job with each id, also for a while after that has ended. */
+  readonly id?: string | undefined
+  /**
+   * What to do if the queue has a job with this `id`: `keep` that, or `replace` it, which needs a mutation. By default
+   * it is kept, and a warning says so, unless it is still open and has the same value.
+   */
+  readonly ifExists?: "keep" | "replace" | undefined
+  /**
+   * The jobs of a queue that have the same key run one after the other, in the order of their offers, on all nodes
+   * together. One that is delayed, waits for a retry or is given up makes the later ones wait.
+   */
+  readonly key?: string | undefined
+  /** From 1, which starts first, to 5. Default 3. Groups take turns within each priority. */
+  readonly priority?: 1 | 2 | 3 | 4 | 5 | undefined
+}
+
+/** @category configuration */
+export interface ConsumeOptions {
+  /** How many jobs of the queue each node runs at a time. Default: the queue's `limits.running` up to 1,000, or else 1. */
+  readonly concurrency?: number | undefined
+  /**
+   * Interrupts the handler when its job is withdrawn, replaced or cancelled, or when the node loses its lease. By
+   * default, the handler runs on until its next transaction, unless the job has a `key` or its queue limits `running`.
+   */
+  readonly interruptible?: boolean | undefined
+  /**
+   * Whether the jobs of a process that has exited move at once, instead of after the lease. Default `true`. Turn it
+   * off if a job may crash its process, so that one node can restart before the job reaches the next.
+   */
+  readonly quickTakeover?: boolean | undefined
+}
+
+/** @category models */
+export interface JobInfo {
+  /** What `offer` has got or returned. A later job may have the same. */
+  readonly id: string
+  /** The same in each attempt, and different for each offer. Give it to other systems, so that they recognise a retry. */
+  readonly idempotencyKey: string
+  /** 1 in the first attempt. */
+  readonly attempts: number
+}
+
+/** @category models */
+export interface FailedJobInfo extends JobInfo {
+  /** The error or defect of the last attempt, without the wrapper of `Effect.tryPromise`. After a crash, an `Error` that says so. */
+  readonly error: unknown
+}
