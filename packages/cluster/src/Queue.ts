@@ -263,7 +263,8 @@ const checkConsume = Options.checker<WorkerOptions>(
   {
     concurrency: count,
     interruptible: Options.boolean,
-    quickTakeover: Options.boolean,
+    quickTakeover: (value) =>
+      value === "always" || typeof value === "boolean" || `true, false or "always"`,
     onFailed: Options.callback
   },
   {

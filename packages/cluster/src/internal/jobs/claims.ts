@@ -8,6 +8,7 @@
  * A worker looks for a pause after its claim has committed, so no claim that follows a pause starts a job (WF99).
  */
 import { CloudNode } from "@distri/core/cloud/CloudNode"
+import { NodeRequests } from "@distri/core/cloud/NodeRequests"
 import { Database } from "@distri/core/database/node/Database"
 import type { ReadError, WriteError } from "@distri/core/database/protocol/DatabaseError"
 import type { Found } from "@distri/core/database/protocol/Documents"
@@ -56,6 +57,8 @@ type Planned = Planner.Job & Found<Job>
 interface Node {
   /** The name of this node. */
   readonly self: string
+  /** The id of this process, if other nodes can tell when it has exited. */
+  readonly process: string | undefined
   readonly leaseMs: number
   readonly database: Database["Service"]
   readonly controller: ControlsView.Controller
@@ -173,7 +176,10 @@ export class QueueClaims {
       yield* Upkeep.declare(controller, name, consumer.policy)
     if (hasLanes) {
       const view = (this.view ??= new QueueView(queue, controller.view.clock))
-      yield* Effect.andThen(controller.catchUp, view.load(database.documents))
+      yield* Effect.andThen(
+        controller.catchUp,
+        view.load(database.documents, policy.groupOf !== undefined)
+      )
       this.ledger = new Ledger({ controller, name, view, policy })
     }
     this.isPrepared = consumer === this.consumer
@@ -194,7 +200,8 @@ export class QueueClaims {
         yield* Effect.andThen(Upkeep.revoke(controller.documents, revocations), controller.catchUp)
         return waitFor(0)
       }
-      if (view.mayLackLanes) yield* Upkeep.assignLanes(controller, this.name, view, this.consumer)
+      if (view.mayLackLanes || view.mayLackGroups)
+        yield* Upkeep.assignLanes(controller, this.name, view, this.consumer)
       const room = controls.roomOf(this.queue, limits, view.claimed.all.size)
       if (room.jobs === 0) return waitFor(Math.min(room.waitMs, nextMs))
 
@@ -213,6 +220,9 @@ export class QueueClaims {
       while (!step.done)
         step = planning.next(yield* Effect.forEach(step.value, this.readLane, unbounded))
       const { jobs, rests } = step.value
+      // Such a job may have arrived during the reads, and its group may be paused.
+      if (view.mayLackGroups && jobs.some(({ document }) => document.group === undefined))
+        return waitFor(0)
       const restAfter = (claimed: ReadonlySet<Planned | undefined>) => {
         for (const { after, lane, untilMs } of rests)
           if (claimed.has(after)) view.lanes.rest(lane, version, untilMs)
@@ -247,11 +257,9 @@ export class QueueClaims {
       const entry = yield* ledger.commit(last, jobs, fields, updates)
       if (entry === undefined)
         return yield* Effect.as(Upkeep.reserve(controller, this.queue, self), [])
-      return jobs.map(({ document }) => {
-        const held = this.hold(document, claim, entry.version, entry.sentMs)
-        held.mayStart = () => ledger.mayStart(held, entry)
-        return held
-      })
+      return jobs.map(({ document }) =>
+        ledger.attach(this.hold(document, claim, entry.version, entry.sentMs), entry)
+      )
     }
   )
 
@@ -302,7 +310,10 @@ export class QueueClaims {
   )
 
   private leaseOf(claim: string) {
-    return { set: { claim }, inc: { attempts: 1, deliveries: 1 }, ...dueIn(this.node.leaseMs) }
+    const { leaseMs, process } = this.node
+    const isSigned = this.consumer.quickTakeover === "always" && process !== undefined
+    const set = isSigned ? { claim, worker: { claim, process } } : { claim }
+    return { set, inc: { attempts: 1, deliveries: 1 }, ...dueIn(leaseMs) }
   }
 
   private hold(before: Job, claim: string, version: number, sentMs: number): Held {
@@ -336,7 +347,16 @@ const createIndexes = Effect.fnUntraced(function* (database: Database["Service"]
 export const make = Effect.fnUntraced(function* ({ hold }: Outcomes, leaseMs: number) {
   const [database, { node: self }] = [yield* Database, yield* CloudNode]
   const controller = yield* ControlsView.make
-  const node = { controller, database, hold, leaseMs, self, newClaim: (yield* SecureRandom).ulid }
+  const process = (yield* NodeRequests).processes?.self
+  const node = {
+    process,
+    controller,
+    database,
+    hold,
+    leaseMs,
+    self,
+    newClaim: (yield* SecureRandom).ulid
+  }
   const [byQueue, byName] = [new Map<string, QueueClaims>(), new Map<string, QueueClaims>()]
 
   controller.view.listeners.add((name, stopped) => {

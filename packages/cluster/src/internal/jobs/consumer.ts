@@ -14,7 +14,7 @@ import { limitsRunning, type Policy } from "./policy.ts"
 /** The options of `consume` that the store needs. Effect's queue passes none on. */
 export interface Consumer {
   readonly interruptible?: boolean | undefined
-  readonly quickTakeover?: boolean | undefined
+  readonly quickTakeover?: boolean | "always" | undefined
   readonly policy?: Policy
   /** The group of a job that was offered without one. */
   readonly groupOfJob?: (job: Job) => Effect.Effect<string | undefined>

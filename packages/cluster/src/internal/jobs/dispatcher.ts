@@ -212,8 +212,9 @@ export const makeTake = Effect.fnUntraced(function* (
         if (isSuspect(job)) yield* Scope.provide(awaitTrial(node, job), attempt)
         const isHeld = yield* outcomes.isStillHeld(held)
         if (isHeld && (yield* queue.claims.mayStart(held))) {
-          if (options.quickTakeover !== false) signer.began(job)
+          if ((options.quickTakeover ?? true) === true) signer.began(job)
           yield* noteTaken(outcomes.jobOf(held), outcomes.awaitLoss(held, options))
+          held.isTaken = true
           return { ...itemOf(job), attempts: job.attempts }
         }
         held.isUnstarted = isHeld

@@ -25,6 +25,10 @@ export interface Held {
   mayStart?: () => Effect.Effect<boolean>
   /** Set if a pause or a limit has prevented the start. */
   isUnstarted?: boolean
+  /** Set when `take` returns the job. */
+  isTaken?: boolean
+  /** Takes the claim off the rates that it counts towards. */
+  refund?: Effect.Effect<void> | undefined
 }
 
 const awaitExpiry = Effect.fnUntraced(function* (held: Held, leaseMs: number) {

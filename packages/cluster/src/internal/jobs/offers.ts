@@ -45,7 +45,7 @@ import {
   withAllWorkers
 } from "./runners.ts"
 import { dueIn, hashOfQueue } from "./stored.ts"
-import { freeId, needsMutation } from "./withdrawals.ts"
+import { freeId, needsMutation, readJob } from "./withdrawals.ts"
 
 const { collection } = Jobs
 
@@ -83,7 +83,12 @@ export const offerAnywhere = Effect.fnUntraced(function* (
   const id = givenId ?? (yield* Context.get(runner.context, SecureRandom).uuidV4())
   const delay = Duration.max(Duration.fromInputUnsafe(options.delay ?? 0), Duration.zero)
   // As in Effect's queue, a job that is never due is not stored.
-  if (!Duration.isFinite(delay)) return id
+  if (!Duration.isFinite(delay)) {
+    const message = () =>
+      `an offer to the queue ${name} has had no effect, because its delay is infinite`
+    Context.get(runner.context, Database).host!.warn("endless delay", name, message)
+    return id
+  }
   const offer: Offer = {
     name,
     id,
@@ -127,11 +132,15 @@ const addTo = (write: DbWrite["Service"], { context, operationsOfOffer }: Runner
     const adding = writeAll(write, operations)
     if (offer.ifExists === "replace") return Effect.andThen(freeId(write, offer), adding)
     return Effect.catchTag(adding, "ConditionFailed", () =>
-      Effect.flatMap(freeId(write, offer), (isFree) =>
-        isFree
-          ? adding
-          : Effect.setContext(warnIfOther(Context.get(context, Database), offer), context)
-      )
+      Effect.gen(function* () {
+        if (yield* freeId(write, offer)) return yield* adding
+        // Not from the replica, which lacks a job that this transaction has offered.
+        const stored = yield* readJob(hashOf(offer.name, offer.id))
+        yield* Effect.setContext(
+          warnOfDropped(Context.get(context, Database), offer, stored),
+          context
+        )
+      })
     )
   })
 
@@ -249,7 +258,11 @@ export const makeOffer = Effect.fnUntraced(function* (operationsOf: OperationsOf
       // If the queue already has a job with this id, the offer has no effect.
       Effect.catchIf(
         (error) => hasReason("ConditionFailed")(error as WriteError),
-        () => warnIfOther(database, offer)
+        () =>
+          Effect.flatMap(
+            getLocal<Job>(database, collection, hashOf(offer.name, offer.id)),
+            (found) => warnOfDropped(database, offer, found?.document)
+          )
       ),
       asPartOfRun
     )
@@ -262,25 +275,29 @@ const lengthOf = (add: SingleOperation) => {
 
 const cure = `give the offer ifExists: "replace" or "keep"`
 
-/** Logs an offer that has had no effect, because another job has its id (WF76, WF83). */
-const warnIfOther = Effect.fnUntraced(
-  function* (database: Database["Service"], { element, id, ifExists, name }: Offer) {
+/** Logs an offer that has had no effect, because the job `stored` has its id (WF76, WF83). */
+const warnOfDropped = Effect.fnUntraced(
+  function* ({ host }: Database["Service"], offer: Offer, stored: Job | undefined) {
+    const { element, id, ifExists, name } = offer
     // The value of such a job has the trace of the replay that offers it.
-    if (name.startsWith(jobPrefix) || ifExists === "keep") return
-    const stored = yield* getLocal<Job>(database, Jobs.collection, hashOf(name, id))
+    if (name.startsWith(jobPrefix) || ifExists === "keep" || stored === undefined) return
     const item = yield* toJson(`an element of the queue ${name}`, { id, element })
-    if (stored === undefined) return
-    const { item: storedItem, state } = stored.document
+    const { claim, state } = stored
     const job = `the job ${JSON.stringify(id)} of the queue ${name}`
-    const warn = (message: string) => database.host!.warn("job id", name, () => message)
+    const warn = (topic: string, message: string) =>
+      host!.warn(`job id ${topic}`, name, () => message)
     // A completed job has dropped its value.
-    if (state !== "completed" && storedItem !== item)
-      warn(
+    if (state !== "completed" && stored.item !== item)
+      return warn(
+        "shared",
         `${job} exists with another value, so an offer has had no effect; all users share the ids of a queue, so put the tenant into them, or ${cure}`
       )
     // Each replay of a workflow repeats the offers of its body.
-    else if ((state === "completed" || state === "failed") && !(yield* currentInstance))
-      warn(`${job} has ${state}, so a new offer with its id has had no effect; ${cure}`)
+    if (yield* currentInstance) return
+    if (state === "completed" || state === "failed")
+      warn("ended", `${job} has ${state}, so a new offer with its id has had no effect; ${cure}`)
+    else if (claim !== undefined)
+      warn("running", `${job} is running, so a new offer with its id has had no effect; ${cure}`)
   },
   (warning) => Effect.ignoreCause(warning)
 )

@@ -61,10 +61,11 @@ export interface ConsumeOptions {
    */
   readonly interruptible?: boolean | undefined
   /**
-   * Whether the jobs of a process that has exited move at once, instead of after the lease. Default `true`. Turn it
-   * off if a job may crash its process, so that one node can restart before the job reaches the next.
+   * Whether the jobs of a process that has exited move at once, instead of after the lease. Default `true`, for
+   * jobs that have run for 0.6 s, so that a job which crashes its node at once does not take a second node with it.
+   * `"always"` includes younger jobs, and suits short jobs that cannot crash a process. With `false`, none moves early.
    */
-  readonly quickTakeover?: boolean | undefined
+  readonly quickTakeover?: boolean | "always" | undefined
 }
 
 /** @category models */

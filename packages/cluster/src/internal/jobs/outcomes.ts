@@ -52,6 +52,14 @@ const whyUnreadable = (cause: Cause.Cause<unknown>) => {
     : undefined
 }
 
+/** A job that was taken does not reach its handler if it cannot be decoded, or if the database is still full. */
+const hasStarted = ({ isTaken }: Held, exit: Exit.Exit<unknown, unknown>) =>
+  isTaken === true &&
+  (exit._tag === "Success" ||
+    !(
+      PersistedQueue.isDeadLetterCause(exit.cause) || Cause.squash(exit.cause) instanceof StillFull
+    ))
+
 /** The update that records how an attempt ended, unless the job is given up. An interrupted attempt does not count. */
 const outcomeUpdate = Effect.fnUntraced(function* (
   database: Database["Service"],
@@ -245,13 +253,12 @@ export const make = Effect.fnUntraced(function* (
     )
   }
 
-  const finish = Effect.fnUntraced(function* (
+  const store = Effect.fnUntraced(function* (
     held: Held,
     exit: Exit.Exit<unknown, unknown>,
     options: TakeOptions
   ) {
     const { job } = held
-    if (held.isUnstarted) return yield* giveBack(held)
     const failure = exit._tag === "Failure" ? unwrapped(exit.cause) : undefined
     // Before the job frees its slot.
     if (failure) yield* holdBack(documents, job, failure, options)
@@ -266,9 +273,15 @@ export const make = Effect.fnUntraced(function* (
     yield* release(job, outcome, ...next)
   })
 
+  const finish = (held: Held, exit: Exit.Exit<unknown, unknown>, options: TakeOptions) => {
+    if (held.isUnstarted) return giveBack(held)
+    const storing = store(held, exit, options)
+    return held.refund && !hasStarted(held, exit) ? Effect.andThen(storing, held.refund) : storing
+  }
+
   const giveBack = (held: Held) => {
     drop(held)
-    return writes.undoClaim(held.job)
+    return Effect.andThen(writes.undoClaim(held.job), held.refund ?? Effect.void)
   }
 
   return { ...leases, hold, update, finish, giveBack }

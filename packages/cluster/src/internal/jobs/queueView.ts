@@ -10,6 +10,7 @@ import { Mirror, readAll } from "./mirror.ts"
 
 const { collection } = Jobs
 const pageMax = 512
+const ungroupedMax = 10_000
 
 /** For the index `claims`. */
 export const unclaimedIn = (queue: string) => ({ queue, claim: null, state: "pending" })
@@ -37,6 +38,10 @@ export class QueueView {
   readonly lanes = new Lanes()
   /** Whether a pending job may lack a lane. */
   mayLackLanes = true
+  /** Whether this node's consumer gives each job a group. */
+  hasGroups = false
+  /** The ids of the pending jobs that have a lane, but no group. Undefined if any job may be one. */
+  ungrouped: Set<string> | undefined
   readonly queue: string
   private readonly clock: LogClock
   private hasLanes = false
@@ -66,6 +71,9 @@ export class QueueView {
     if (job?.state !== "pending") return was?.claim !== undefined
     if (job.lane === undefined) this.mayLackLanes = true
     else this.lanes.wake(job.lane)
+    if (this.hasGroups && job.lane !== undefined && job.group === undefined)
+      if (this.ungrouped !== undefined && this.ungrouped.add(id).size > ungroupedMax)
+        this.ungrouped = undefined
     return true
   }
 
@@ -73,6 +81,10 @@ export class QueueView {
     this.claimed.invalidate()
     this.hasLanes = false
     this.mayLackLanes = true
+  }
+
+  get mayLackGroups(): boolean {
+    return this.hasGroups && this.ungrouped?.size !== 0
   }
 
   get runningByGroup(): ReadonlyMap<string, number> {
@@ -86,7 +98,9 @@ export class QueueView {
   /** Reads about two jobs for each lane, however long it is. */
   readonly load = Effect.fnUntraced(
     { self: this },
-    function* (this: QueueView, documents: Documents) {
+    function* (this: QueueView, documents: Documents, hasGroups: boolean) {
+      this.hasGroups = hasGroups
+      this.ungrouped = undefined
       yield* this.claimed.load(claimedIn(documents, this.queue), (found) =>
         this.claimed.set(found.document._id, found, this.clock.monotonicMs())
       )

@@ -3,12 +3,13 @@
  *
  * When a job has run for about half a second, its worker _signs_ it with the id of its process. Every runner asks
  * `Processes` about the signers of running jobs, and makes the jobs of one that has exited due. Short jobs thus cost
- * nothing.
+ * nothing. With `quickTakeover: "always"`, the claim itself signs the job.
  *
  * **Gotchas**
  *
  * A job may be what has ended its process, and the lease gives that node time to restart before the job ends the
- * next (`leases/pure/Poison.ts`). That is why a job is not signed at once, and never after a crash.
+ * next (`leases/pure/Poison.ts`). That is why by default a job is not signed at once, and why no
+ * signature counts after a crash.
  */
 import { NodeRequests } from "@distri/core/cloud/NodeRequests"
 import { Database } from "@distri/core/database/node/Database"
@@ -91,7 +92,8 @@ export const watchSigners = Effect.fnUntraced(function* ({ update }: Outcomes, l
 
   const note = (id: string, job: Job | undefined): void => {
     // A worker of an earlier release leaves the field as it is.
-    const isSigned = job?.worker !== undefined && job.worker.claim === job.claim
+    const isSigned =
+      job?.worker !== undefined && job.worker.claim === job.claim && job.deliveries === 1
     if (!isSigned || processes === undefined || job.worker!.process === processes.self)
       return void signed.delete(id)
     signed.set(id, job)

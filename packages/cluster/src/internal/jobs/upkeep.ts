@@ -1,25 +1,23 @@
 /** The writes that prepare a queue with lanes for a claim. Any node may repeat them at any time. */
-import type { Documents } from "@distri/core/database/protocol/Documents"
+import type { Documents, Found } from "@distri/core/database/protocol/Documents"
 import type { SingleOperation } from "@distri/store/command/Command"
+import type { Fields } from "@distri/store/value/Value"
 import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"
 import * as Equal from "effect/Equal"
-import {
-  fromLocalReplica,
-  idsPerFilterMax,
-  ignoreObsolete,
-  type Job,
-  Jobs
-} from "../storage/collections.ts"
+import * as Stream from "effect/Stream"
+import { idsPerFilterMax, ignoreObsolete, type Job, Jobs } from "../storage/collections.ts"
 import { isAbandoned } from "./takeover.ts"
-import { defaultPriority, laneOf } from "./pure/Lanes.ts"
+import { defaultPriority, laneOf, priorities, priorityOf } from "./pure/Lanes.ts"
 import type { Consumer } from "./consumer.ts"
 import { create, scopeOf, updateOfClaims } from "./controls.ts"
 import type { Controller } from "./controlsView.ts"
+import { readAll } from "./mirror.ts"
 import * as Policy from "./policy.ts"
 import { shouldReserve } from "./pure/Contention.ts"
 import type { LogClock } from "./logClock.ts"
 import { type QueueView, unclaimedIn } from "./queueView.ts"
+import { earliestFirst } from "./stored.ts"
 
 const { collection } = Jobs
 const operationsMax = 100
@@ -30,39 +28,60 @@ export const laneFieldsOf = (name: string, group?: string, priority: number = de
   ...(group !== undefined && { group })
 })
 
-/** Gives a lane to each pending job that was offered without one, as by a release whose queue had no options (WF101). */
-export const assignLanes = Effect.fnUntraced(
-  function* (
-    { documents }: Controller,
-    name: string,
-    view: QueueView,
-    { groupOfJob = () => Effect.undefined }: Consumer
-  ) {
-    view.mayLackLanes = false
-    const query = { collection, filter: { ...unclaimedIn(view.queue), lane: null } }
-    while (true) {
-      const { found, next } = yield* documents.read(query, {
-        ...fromLocalReplica,
-        limit: idsPerFilterMax
-      })
-      const idsByGroup = new Map<string | undefined, Array<string>>()
-      for (const { document } of found) {
-        const group = yield* groupOfJob(document as Job)
-        idsByGroup.set(group, [...(idsByGroup.get(group) ?? []), (document as Job)._id])
-      }
-      const updates = Array.from(idsByGroup, ([group, ids]): SingleOperation => {
-        // In `$and`, so that the search goes by id.
-        const filter = { _id: { $in: ids }, $and: [{ state: "pending" }, { lane: null }] }
-        return { _tag: "UpdateDocuments", collection, filter, set: laneFieldsOf(name, group) }
-      })
-      for (const operations of Arr.chunksOf(updates, operationsMax))
-        yield* documents.execute({ _tag: "Batch", operations })
-      if (next === undefined) return
+/** The pending jobs that lack a lane or a group, as they were offered by a release with other options. */
+const unassignedIn = (documents: Documents, name: string, view: QueueView) => {
+  const filters: Array<Fields> = []
+  if (view.mayLackLanes) filters.push({ ...unclaimedIn(view.queue), lane: null })
+  const waiting = { state: "pending", claim: null, group: null }
+  if (view.hasGroups && view.ungrouped === undefined)
+    for (const priority of priorities)
+      filters.push({ ...waiting, lane: laneFieldsOf(name, undefined, priority).lane })
+  // In `$and`, so that the search goes by id.
+  for (const $in of Arr.chunksOf(view.ungrouped ?? [], idsPerFilterMax))
+    filters.push({ _id: { $in }, $and: [waiting] })
+  view.mayLackLanes = false
+  view.ungrouped = new Set()
+  return Stream.flatMap(Stream.fromArray(filters), (filter) => {
+    const order = "group" in filter ? { sort: earliestFirst } : {}
+    return readAll<Job>(documents, { collection, filter, ...order })
+  })
+}
+
+/** Gives each such job the lane and the group that this node's options call for. It keeps its priority (WF101). */
+export const assignLanes = (
+  { documents }: Controller,
+  name: string,
+  view: QueueView,
+  { groupOfJob = () => Effect.undefined }: Consumer
+) => {
+  const assign = Effect.fnUntraced(function* (page: ReadonlyArray<Found<Job>>) {
+    const moves = new Map<string, { from: string | null; set: Fields; ids: Array<string> }>()
+    for (const { document: job } of page) {
+      const [from, group] = [job.lane ?? null, yield* groupOfJob(job)]
+      if (from !== null && group === undefined) continue
+      const set = laneFieldsOf(name, group, from === null ? undefined : priorityOf(from))
+      const key = JSON.stringify([from, set])
+      if (!moves.has(key)) moves.set(key, { from, set, ids: [] })
+      moves.get(key)!.ids.push(job._id)
     }
-  },
-  (assigning, _, __, view) =>
-    Effect.onError(assigning, () => Effect.sync(() => void (view.mayLackLanes = true)))
-)
+    const updates = Array.from(moves.values(), ({ from, ids, set }): SingleOperation => {
+      const $and = [{ state: "pending" }, { lane: from }, { claim: null }, { group: null }]
+      return { _tag: "UpdateDocuments", collection, filter: { _id: { $in: ids }, $and }, set }
+    })
+    for (const operations of Arr.chunksOf(updates, operationsMax))
+      yield* documents.execute({ _tag: "Batch", operations })
+  })
+  return Stream.suspend(() => unassignedIn(documents, name, view)).pipe(
+    Stream.rechunk(idsPerFilterMax),
+    Stream.runForEachArray(assign),
+    Effect.onError(() =>
+      Effect.sync(() => {
+        view.mayLackLanes = true
+        view.ungrouped = undefined
+      })
+    )
+  )
+}
 
 /** Stores the limits of this node's consumer for operators, in the document that orders the claims. */
 export const declare = Effect.fnUntraced(function* (

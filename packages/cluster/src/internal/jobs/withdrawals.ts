@@ -15,6 +15,15 @@ export const needsMutation = (verb: "withdraw" | "replace", name: string) =>
     )
   )
 
+/** Reads a job in the current transaction. */
+export const readJob = (_id: string) =>
+  Effect.withFiber(({ context }) =>
+    Effect.map(
+      Context.getUnsafe(context, DbRead).get(Jobs, _id),
+      (found) => found?.document as Job | undefined
+    )
+  )
+
 const isRunBy = (own: Job | undefined, { _id, claim }: Job) =>
   own?._id === _id && own.claim === claim
 
@@ -27,14 +36,11 @@ export const replacesOwnJob = new WeakSet<DbWrite["Service"]>()
  */
 export const freeId = Effect.fnUntraced(function* (write: DbWrite["Service"], offer: Offer) {
   const id = hashOf(offer.name, offer.id)
-  const context = yield* Effect.context<never>()
-  const stored = (yield* Context.getUnsafe(context, DbRead).get(Jobs, id))?.document as
-    | Job
-    | undefined
+  const stored = yield* readJob(id)
   if (stored === undefined) return false
   if (stored.isWithdrawn !== true && offer.ifExists !== "replace") return false
   yield* Effect.orDie(write(Jobs, { _tag: "DeleteDocument", collection: Jobs.collection, id }))
-  const own = Context.get(context, CurrentJob)
+  const own = yield* CurrentJob
   if (isRunBy(own, stored)) {
     replacesOwnJob.add(write)
     own!.hasReplacedItself = true
@@ -48,13 +54,13 @@ export const withdraw = Effect.fnUntraced(function* (name: string, id: string) {
   const write = Context.getOrUndefined(context, DbWrite)
   if (write === undefined) return yield* needsMutation("withdraw", name)
   const place = { collection: Jobs.collection, id: hashOf(name, id) }
-  const stored = yield* Context.getUnsafe(context, DbRead).get(Jobs, place.id)
+  const stored = yield* readJob(place.id)
   if (stored === undefined) return false
   // The commit of a block needs the document of its own job. Its worker deletes that after this attempt.
-  const isOwn = isRunBy(Context.get(context, CurrentJob), stored.document as Job)
+  const isOwn = isRunBy(Context.get(context, CurrentJob), stored)
   const operation: DbOperation = isOwn
     ? { _tag: "UpdateDocument", ...place, set: { isWithdrawn: true } }
     : { _tag: "DeleteDocument", ...place }
   yield* Effect.orDie(write(Jobs, operation))
-  return (stored.document as Job).state !== "completed"
+  return stored.state !== "completed"
 })

@@ -295,7 +295,7 @@ export const hasReason =
 export const isDuplicate = hasReason("DuplicateKey")
 
 /** The document is gone, or has changed so that the write no longer applies. */
-export const isObsolete = hasReason("DocumentNotFound", "ConditionFailed")
+export const isObsolete = hasReason("DocumentNotFound", "ConditionFailed", "RevisionMismatch")
 
 export const ignoreObsolete = (write: Effect.Effect<unknown, WriteError>) =>
   Effect.catchIf(Effect.asVoid(write), isObsolete, () => Effect.void)

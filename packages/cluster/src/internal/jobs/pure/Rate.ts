@@ -63,7 +63,7 @@ export const compact = (
   const kept: Array<Claim> = []
   for (const claim of history) {
     const counting = rates.filter((rate) => leftMsOf(rate, claim, ageOf) > 0)
-    if (counting.length === 0) continue
+    if (counting.length === 0 || claim[1] === 0) continue
     const bucketMs = Math.min(...counting.map(({ perMs }) => perMs)) / bucketsPerPeriod
     const [at, count, windowMs] = claim
     const last = kept.at(-1)
@@ -74,9 +74,23 @@ export const compact = (
   return kept
 }
 
+/**
+ * Takes one job off the claim with the log time `at`. `compact` may have merged that claim into a later one, but must
+ * not have dropped it.
+ */
+export const refund = (
+  history: ReadonlyArray<Claim>,
+  at: number,
+  windowMs: number
+): ReadonlyArray<Claim> => {
+  const own = history.findIndex((claim) => claim[0] === at && claim[2] === windowMs && claim[1] > 0)
+  const index = own >= 0 ? own : history.findIndex((claim) => claim[0] >= at && claim[1] > 0)
+  return history.map((claim, each) => (each === index ? [claim[0], claim[1] - 1, claim[2]] : claim))
+}
+
 const windowMaxMs = 10_000
 
-/** A longer window lowers the rate. A shorter one is missed more often, and a missed start still counts. */
+/** A longer window lowers the rate. A shorter one is missed more often, which wastes a claim. */
 export class StartWindow {
   private readonly minMs: number
   ms: number
