@@ -77,3 +77,9 @@ export class ResultUnreadable extends Schema.TaggedError<ResultUnreadable>()("Re
     return `this release cannot read the stored result of ${this.what}: ${this.issue}`
   }
 }
+
+/** The timing of a schedule is invalid. The message suits the user who has entered it. @category errors */
+export class InvalidSchedule extends Schema.TaggedError<InvalidSchedule>()("InvalidSchedule", {
+  field: Schema.Literals(["cron", "zone", "every"]),
+  message: Schema.String
+}) {}

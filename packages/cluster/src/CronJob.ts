@@ -32,6 +32,7 @@ import {
   reserve
 } from "./internal/transact/attempts.ts"
 import { CurrentMessage } from "./internal/entities/entities.ts"
+import { withoutPause } from "./internal/jobs/timing.ts"
 import { retryOf } from "./internal/transact/retries.ts"
 
 /** @category configuration */
@@ -114,24 +115,6 @@ const parseExpression = (name: string, expression: string, zone: DateTime.TimeZo
   )
   if (Result.isFailure(Result.try(() => Cron.next(cron, 0)))) throw invalid("no year has that day")
   return cron
-}
-
-const hourMs = 3_600_000
-
-/**
- * Effect leaves out the hour that is repeated when the clocks go back. A job for every hour must not pause then, so it
- * gets a fixed offset, which has the same minutes (WF39).
- */
-const withoutPause = (cron: Cron.Cron, zone: DateTime.TimeZone) => {
-  const offsetOn = (day: string) =>
-    DateTime.zonedOffset(DateTime.setZone(DateTime.makeUnsafe(day), zone))
-  const [january, july] = [offsetOn("2026-01-01"), offsetOn("2026-07-01")]
-  const isHourly = [cron.hours, cron.days, cron.months, cron.weekdays].every(
-    ({ size }) => size === 0
-  )
-  return isHourly && Math.abs(january - july) === hourMs
-    ? Cron.make({ ...cron, tz: DateTime.zoneMakeOffset(january) })
-    : cron
 }
 
 const waitMaxMs = 5 * 60_000

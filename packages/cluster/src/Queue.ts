@@ -23,7 +23,9 @@ import * as Options from "@distri/core/Options"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
+import type * as Option from "effect/Option"
 import type { PersistedQueueFactory } from "effect/persistence/PersistedQueue"
+import * as Predicate from "effect/Predicate"
 import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
 import {
@@ -39,8 +41,13 @@ import type {
   FailedJobInfo,
   JobInfo,
   OfferOptions,
-  QueueOptions
+  QueueOptions,
+  ScheduleInfo,
+  ScheduleOptions,
+  ScheduleQuery
 } from "./internal/jobs/options.ts"
+import * as Schedules from "./internal/jobs/schedules.ts"
+import type { InvalidSchedule } from "./ClusterError.ts"
 import * as Pauses from "./internal/jobs/pauses.ts"
 import * as Policy from "./internal/jobs/policy.ts"
 import { offerAnywhere } from "./internal/jobs/offers.ts"
@@ -56,7 +63,10 @@ export type {
   Limits,
   OfferOptions,
   QueueOptions,
-  Rate
+  Rate,
+  ScheduleInfo,
+  ScheduleOptions,
+  ScheduleQuery
 } from "./internal/jobs/options.ts"
 
 /** The further option of `consume`. @category configuration */
@@ -101,6 +111,28 @@ export interface Queue<Name extends string, S extends Schema.Top> {
   readonly resumeGroup: (group: string) => Effect.Effect<boolean, never, DbWrite>
   /** Whether this group itself is paused, whatever holds for the whole queue. */
   readonly isGroupPaused: (group: string) => Effect.Effect<boolean, never, DbRead>
+  /**
+   * Creates or updates the schedule `id`, exactly if the mutation commits. Each occurrence adds a job with `value`.
+   * Returns false if the schedule is already the same. A paused schedule stays paused.
+   */
+  readonly schedule: (
+    id: string,
+    value: S["Type"],
+    options: ScheduleOptions
+  ) => Effect.Effect<boolean, InvalidSchedule, DbWrite>
+  /** Deletes the schedule, and its latest job unless that runs or has ended. Returns false if there is no such schedule. */
+  readonly unschedule: (id: string) => Effect.Effect<boolean, never, DbWrite>
+  /** A paused schedule adds no jobs. Returns false if the schedule is missing, or was paused already. */
+  readonly pauseSchedule: (id: string) => Effect.Effect<boolean, never, DbWrite>
+  /** Continues with the next future occurrence. Returns false if the schedule is missing, or was not paused. */
+  readonly resumeSchedule: (id: string) => Effect.Effect<boolean, never, DbWrite>
+  readonly getSchedule: (
+    id: string
+  ) => Effect.Effect<Option.Option<ScheduleInfo<S["Type"]>>, never, DbRead>
+  /** In the order of their ids. Row-level security does not apply, so pass the caller's `group`. */
+  readonly listSchedules: (
+    query?: ScheduleQuery
+  ) => Effect.Effect<ReadonlyArray<ScheduleInfo<S["Type"]>>, never, DbRead>
   /**
    * Runs the jobs on this node. Provide `ClusterDistri.layer` to this layer. The handler may do I/O, and runs at
    * least once for each job. If it fails, the job is tried again later.
@@ -166,7 +198,7 @@ export const make = <const Name extends string, S extends Schema.Codec<unknown, 
   }
   // A function, so that a class can extend it and inherit these as static members.
   const members = { queue: name, schema, offer, withdraw, consume, ...pausesOf(name, policy) }
-  return Object.assign(function () {}, members) as never
+  return Object.assign(function () {}, members, schedulesOf(definition)) as never
 }
 
 /** Shows the call to a check, which asks whose work it controls (SIM78). */
@@ -197,6 +229,59 @@ const pausesOf = (name: string, policy: Policy.Policy) => {
     pauseGroup: setter("pauseGroup", ofGroup, true),
     resumeGroup: setter("resumeGroup", ofGroup, false),
     isGroupPaused: (group: unknown) => Pauses.isPaused(name, ofGroup("isGroupPaused", [group]))
+  }
+}
+
+const scheduleIdMaxLength = 256
+
+const schedulesOf = (definition: Schedules.Definition) => {
+  const { name, policy } = definition
+  const checkId = (method: string, id: unknown) => {
+    if (typeof id === "string" && id !== "" && id.length <= scheduleIdMaxLength) return id
+    throw new TypeError(
+      `${method} of the queue ${name} takes the schedule's id first, a string of 1 to ${scheduleIdMaxLength} characters`
+    )
+  }
+  const steer = (method: string, action: Schedules.Action) =>
+    asControl(`${name}.${method}`, (id: unknown) =>
+      Schedules.steer(name, checkId(method, id), action)
+    )
+  return {
+    schedule: asControl(
+      `${name}.schedule`,
+      (id: unknown, value: unknown, options: ScheduleOptions) => {
+        checkId("schedule", id)
+        checkSchedule(options)
+        const { catchUp, cron, every, overlap, zone } = options ?? {}
+        if (
+          (cron === undefined) === (every === undefined) ||
+          (every !== undefined && zone !== undefined)
+        )
+          throw new TypeError(
+            `a schedule of the queue ${name} needs either { cron: "0 6 * * *", zone: "UTC" } or { every: "5 minutes" }`
+          )
+        if (catchUp === "all" && overlap !== "allow")
+          throw new TypeError(
+            `catchUp: "all" of a schedule of the queue ${name} needs overlap: "allow"; to run its jobs one at a time, limit running`
+          )
+        return Schedules.upsert(definition, id as string, value, options)
+      }
+    ),
+    unschedule: steer("unschedule", "delete"),
+    pauseSchedule: steer("pauseSchedule", "pause"),
+    resumeSchedule: steer("resumeSchedule", "resume"),
+    getSchedule: (id: unknown) => Schedules.get(definition, checkId("getSchedule", id)),
+    listSchedules: (query: ScheduleQuery = {}) => {
+      checkScheduleQuery(query)
+      if (!("group" in query)) return Schedules.list(definition, query)
+      if (policy.groupOf === undefined)
+        throw new TypeError(
+          `listSchedules of the queue ${name} by group needs the option group of Queue.make`
+        )
+      // An undefined tenant must not list the schedules of all.
+      const group = Policy.checkGroup(name, "the group of listSchedules", query.group)
+      return Schedules.list(definition, { ...query, group })
+    }
   }
 }
 
@@ -243,6 +328,37 @@ const delay: Options.Rule = (value) => {
 
 const groupAdvice = `for fair turns, pass group: (job) => job.teamId to Queue.make; for strict order, use "key"`
 
+const priority: Options.Rule = (value) =>
+  priorities.includes(value as never) || "1 (first), 2, 3, 4 or 5 (last)"
+
+const checkSchedule = Options.checker<ScheduleOptions>(
+  "schedule",
+  {
+    // `InvalidSchedule` reports these three, because they may come from a user.
+    cron: true,
+    zone: true,
+    every: true,
+    overlap: Options.oneOf("skip", "allow"),
+    catchUp: Options.oneOf("once", "all"),
+    owner: (value) =>
+      (Predicate.isObject(value) &&
+        Predicate.hasProperty(value["collection"], "collection") &&
+        typeof value["id"] === "string") ||
+      "a document, such as { collection: Monitors, id: monitorId }",
+    priority
+  },
+  {
+    strict: true,
+    synonyms: { pattern: "cron", interval: "every", tz: "zone", timeZone: "zone", timezone: "zone" }
+  }
+)
+
+const checkScheduleQuery = Options.checker<ScheduleQuery>(
+  "listSchedules",
+  { group: true, after: Options.text, limit: count },
+  { strict: true, synonyms: { cursor: "after" } }
+)
+
 const checkOffer = Options.checker<OfferOptions>(
   "offer",
   {
@@ -250,7 +366,7 @@ const checkOffer = Options.checker<OfferOptions>(
     id: Options.text,
     ifExists: Options.oneOf("keep", "replace"),
     key: Options.text,
-    priority: (value) => priorities.includes(value as never) || "1 (first), 2, 3, 4 or 5 (last)"
+    priority
   },
   {
     strict: true,

@@ -10,6 +10,7 @@ import { failCommand, print } from "../Program.ts"
 import { noteIfUnused, noteSimilarPaused } from "./groups.ts"
 import * as Operator from "./Operator.ts"
 import * as render from "./render.ts"
+import { schedules } from "./schedules.ts"
 
 const { explainErrors, pastTense } = Operator
 
@@ -191,6 +192,6 @@ export const queues = Command.make(
     "distri queues list mails",
     "distri queues retry mails --state failed --yes"
   ),
-  Command.withSubcommands([list, cancel, retry, deleteCommand, pause, resume]),
+  Command.withSubcommands([list, cancel, retry, deleteCommand, pause, resume, schedules]),
   withClient
 )

@@ -1,4 +1,5 @@
 /** Renders workflows, cron jobs, held messages and queues as text, with the commands that come next. */
+import * as Duration from "effect/Duration"
 import { Work } from "@distri/core"
 import { sumAll } from "effect/Number"
 import {
@@ -221,6 +222,7 @@ export const queueColumns = (
   ...columnIfAny("WAITS FOR", queues, ({ waitsFor, waitsForRoom }) =>
     waitsForRoom ? room : waitsFor
   ),
+  ...columnIfAny("SCHEDULES", queues, ({ hasSchedules }) => (hasSchedules ? "yes" : undefined)),
   ...columnIfAny("LIMITS", queues, ({ limits }) => limits)
 })
 
@@ -263,6 +265,22 @@ export const queueHints = (queue: QueueSummary) => {
 
 /** A shorter wait is the ordinary pace of a rate. */
 const shownWaitMinMs = 2000
+
+export const scheduleColumns = (
+  all: ReadonlyArray<Work.JobSchedule>,
+  nowMs: number
+): Columns<Work.JobSchedule> => ({
+  ID: ({ id }) => id,
+  WHEN: ({ cron, everyMs, zone }) =>
+    everyMs === undefined
+      ? `${cron} (${zone})`
+      : `every ${Duration.format(Duration.millis(everyMs))}`,
+  ...columnIfAny("GROUP", all, ({ group }) => group),
+  NEXT: ({ nextAt }) => (nextAt ? relativeTime(nextAt, nowMs) : "paused"),
+  LAST: ({ lastAt }) => (lastAt ? relativeTime(lastAt, nowMs) : "-"),
+  ...columnIfAny("SKIPPED", all, ({ skipped }) => skipped || undefined),
+  PAYLOAD: payloadCell
+})
 
 export const jobColumns = (jobs: ReadonlyArray<Work.Job>, nowMs: number): Columns<Work.Job> => ({
   ID: ({ id }) => id,

@@ -3,6 +3,7 @@ import type { Job, JobState, WorkSummary } from "@distri/core/cloud/workflows/Wo
 import type { Json } from "../internal/api.ts"
 import { h } from "./dom.ts"
 import { dateTime, number, waitReason } from "./format.ts"
+import { SchedulesPanel } from "./schedules.ts"
 import { accordion, cell, muted, type Panel, table } from "./widgets.ts"
 import {
   type Action,
@@ -34,6 +35,7 @@ export class JobsPanel implements Panel {
   readonly #summary: () => Summary | undefined
   readonly #actions = new Actions(() => this.#listing.load())
   readonly #row = accordion((id) => ({ view: () => this.#jobView(id) }))
+  #schedules: SchedulesPanel | undefined
   #state!: JobState
   #listing!: Listing<{ readonly jobs: ReadonlyArray<Json<Job>>; readonly next?: string }>
 
@@ -46,6 +48,7 @@ export class JobsPanel implements Panel {
   view() {
     const queue = this.#queue
     const hasFailedJobs = this.#state === "failed" && Boolean(this.#listing.page?.jobs.length)
+    if (this.#summary()?.hasSchedules) this.#schedules ??= new SchedulesPanel(queue)
     return [
       this.#flowView(),
       h(
@@ -64,7 +67,8 @@ export class JobsPanel implements Panel {
       ...this.#listing.view(({ jobs }) =>
         jobs.length === 0 ? h("p", {}, `No job is ${this.#state}.`) : this.#table(jobs)
       ),
-      this.#actions.outcome()
+      this.#actions.outcome(),
+      this.#schedules && h("div", { class: "schedules" }, ...this.#schedules.view())
     ]
   }
 

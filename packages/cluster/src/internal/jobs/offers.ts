@@ -69,10 +69,7 @@ export const offerAnywhere = Effect.fnUntraced(function* (
   const context = yield* Effect.context<never>()
   const write = Context.getOrUndefined(context, DbWrite)
   const element = yield* Schema.encodeEffect(exactJson(schema))(value)
-  const hasLane = Policy.needsLanes(policy) || (priority ?? defaultPriority) !== defaultPriority
-  const laneFields = hasLane
-    ? laneFieldsOf(name, policy.groupOf?.(value), priority ?? undefined)
-    : undefined
+  const laneFields = laneFor(name, policy, value, priority)
   if (write === undefined && givenId === undefined) yield* refuseInBody(name)
   if (write === undefined && ifExists === "replace") yield* needsMutation("replace", name)
   const runner = yield* write === undefined
@@ -106,7 +103,13 @@ export const offerAnywhere = Effect.fnUntraced(function* (
   return id
 }, Effect.orDie)
 
-const warnIfUnconsumed = ({ context }: Runner, name: string) => {
+/** Undefined for a job of a queue without flow control. */
+export const laneFor = (name: string, policy: Policy.Policy, value: unknown, priority?: number) =>
+  Policy.needsLanes(policy) || (priority ?? defaultPriority) !== defaultPriority
+    ? laneFieldsOf(name, policy.groupOf?.(value), priority ?? undefined)
+    : undefined
+
+export const warnIfUnconsumed = ({ context }: Runner, name: string) => {
   const sharding = Context.get(context, Sharding)
   if (!withAllWorkers.has(sharding) || hasConsumer(sharding, name)) return
   Context.get(context, Database).host!.warn(
@@ -172,6 +175,7 @@ const runnerOutsideMutation = (context: Context.Context<never>, name: string) =>
 export type Offer = Parameters<PersistedQueueStore["Service"]["offer"]>[0] & {
   readonly key?: string | undefined
   readonly ifExists?: "keep" | "replace" | undefined
+  readonly occurrence?: Job["occurrence"]
   readonly laneFields?: ReturnType<typeof laneFieldsOf> | undefined
 }
 
@@ -186,10 +190,10 @@ export const makeOperationsOfOffer = (
   random: SecureRandom["Service"]
 ): OperationsOfOffer =>
   Effect.fnUntraced(function* (offer) {
-    const { deduplicate, delay, element, id, isCustomId, key, laneFields, name } = offer
+    const { deduplicate, delay, element, id, isCustomId, key, laneFields, name, occurrence } = offer
     const item = yield* toJson(`an element of the queue ${name}`, { id, element })
     const sender = yield* currentInstance
-    yield* checkQuota(sender !== undefined)
+    yield* checkQuota(sender !== undefined || occurrence !== undefined)
     const _id = hashOf(name, id)
     const run = sender === undefined ? null : entityOfInstance(sender)
     const job = {
@@ -201,6 +205,7 @@ export const makeOperationsOfOffer = (
       run,
       ...laneFields,
       ...(!isCustomId && { isAnonymous: true }),
+      ...(occurrence && { occurrence, isAnonymous: true }),
       ...(isCustomId && !name.startsWith(jobPrefix) && { idempotencyKey: yield* random.uuidV4() })
     }
     const { currentDate } = dueIn(delay ?? Duration.zero)

@@ -1,4 +1,5 @@
 /** The options of queues, and what a handler learns of its job. `Queue.ts` exports them. */
+import type * as Collection from "@distri/core/database/collection/Collection"
 import type * as Duration from "effect/Duration"
 import type * as Schedule from "effect/Schedule"
 
@@ -76,10 +77,65 @@ export interface JobInfo {
   readonly idempotencyKey: string
   /** 1 in the first attempt. */
   readonly attempts: number
+  /** Of a job that a schedule has added: the schedule's id, and the planned time. The job may start later. */
+  readonly occurrence?: { readonly schedule: string; readonly at: Date }
 }
 
 /** @category models */
 export interface FailedJobInfo extends JobInfo {
   /** The error or defect of the last attempt, without the wrapper of `Effect.tryPromise`. After a crash, an `Error` that says so. */
   readonly error: unknown
+}
+
+/** Give either `cron` and `zone`, or `every`. @category configuration */
+export type ScheduleOptions = (
+  | {
+      /** Minute, hour, day, month and weekday, such as `"0 6 * * *"`. A sixth field in front gives the second. */
+      readonly cron: string
+      /** Such as `"UTC"` or `"Europe/Berlin"`. */
+      readonly zone: string
+      readonly every?: undefined
+    }
+  | {
+      /** From 1 second to 366 days. A hash of the id sets the phase, so the first job comes within one interval. */
+      readonly every: Duration.Input
+      readonly cron?: undefined
+      readonly zone?: undefined
+    }
+) & {
+  /** What an occurrence does while the previous job has not ended. Default `"skip"`. */
+  readonly overlap?: "skip" | "allow" | undefined
+  /** After an outage, runs only the latest missed occurrence (default), or all. `"all"` needs `overlap: "allow"`. */
+  readonly catchUp?: "once" | "all" | undefined
+  /** A document that exists. The schedule is deleted after this document is. */
+  readonly owner?: { readonly collection: Collection.Any; readonly id: string } | undefined
+  readonly priority?: OfferOptions["priority"]
+}
+
+/** @category models */
+export interface ScheduleInfo<Value> {
+  readonly id: string
+  /** Undefined if it does not match the schema of this release. */
+  readonly value: Value | undefined
+  readonly cron?: string
+  readonly zone?: string
+  readonly everyMs?: number
+  readonly group?: string
+  readonly isPaused: boolean
+  /** Absent while it is paused. */
+  readonly nextAt?: Date
+  /** The planned time of its latest job. */
+  readonly lastAt?: Date
+  /** How many occurrences were skipped since then, because that job had not ended. */
+  readonly skipped: number
+}
+
+/** @category configuration */
+export interface ScheduleQuery {
+  /** Only the schedules of this group. */
+  readonly group?: string
+  /** The last id of the previous page. */
+  readonly after?: string | undefined
+  /** Default 100. */
+  readonly limit?: number | undefined
 }

@@ -76,7 +76,9 @@ const outcomeUpdate = Effect.fnUntraced(function* (
       unset: [
         "waits",
         "cause",
-        ...["idempotencyKey", "key", "offeredAt", "lane", "group"].filter((field) => field in job)
+        ...["idempotencyKey", "key", "offeredAt", "lane", "group", "occurrence"].filter(
+          (field) => field in job
+        )
       ],
       ...dueIn(0)
     }

@@ -22,6 +22,7 @@ import { makeOffer, makeOperationsOfOffer } from "./offers.ts"
 import * as Outcomes from "./outcomes.ts"
 import * as Position from "./pure/Position.ts"
 import type { JobRetention } from "./retention.ts"
+import * as Scheduler from "./scheduler.ts"
 import { hashOfQueue } from "./stored.ts"
 import { watchSigners } from "./takeover.ts"
 
@@ -50,6 +51,7 @@ export const make = Effect.fnUntraced(function* (options: Options) {
   const outcomes = yield* Outcomes.make(leaseMs, yield* GroupCommit.make, nextPosition)
   yield* keepLinesMoving(yield* GroupCommit.make)
   const { claimsOf, controller } = yield* Claims.make(outcomes, leaseMs)
+  yield* Scheduler.start(controller, operationsOfOffer)
   const take = yield* makeTake(claimsOf, outcomes, trials)
   const findSigned = yield* watchSigners(outcomes, leaseMs)
   const wakeWaiting = yield* Outcomes.makeWakeWaiting

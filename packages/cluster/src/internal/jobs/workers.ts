@@ -20,6 +20,7 @@ import { ResultUnreadable } from "../../ClusterError.ts"
 import { attemptOf, reserve } from "../transact/attempts.ts"
 import { getLocal, type Job, Jobs } from "../storage/collections.ts"
 import { hasLimits, type Policy } from "./policy.ts"
+import { dateOf } from "../storage/envelopes.ts"
 import { writeAll } from "../storage/inMutation.ts"
 import { commitFenced } from "../transact/checkpoint.ts"
 import { fenceOfJob } from "./receipts.ts"
@@ -70,8 +71,8 @@ export const startWorkers = Effect.fnUntraced(function* (
   const attempt = (value: unknown, { attempts, id }: Omit<JobInfo, "idempotencyKey">) =>
     Effect.flatMap(CurrentJob, (job) => {
       if (job && node && mustWait(node.database, job)) return Effect.fail(new StillFull())
-      const info = { id, attempts, idempotencyKey: job?.idempotencyKey ?? id }
-      const handling = attemptOf(who, () => handler(value, info), id)
+      const info = infoOf(id, attempts, job)
+      const handling = attemptOf(who, () => handler(value, info), job?.occurrence?.schedule ?? id)
       const running = job && hasLimits(policy) ? watched(definition, job, handling) : handling
       const ended = holds?.ended
       // A move may have caused the failure, by refusing a write or the renewal of the lease.
@@ -159,6 +160,13 @@ const reportFull = ({ name }: Definition, cause: Cause.Cause<unknown>) =>
     Effect.failCause(cause)
   )
 
+const infoOf = (id: string, attempts: number, job: Job | undefined): JobInfo => {
+  const info = { id, attempts, idempotencyKey: job?.idempotencyKey ?? id }
+  if (job?.occurrence === undefined) return info
+  // The stored date belongs to the replica.
+  return { ...info, occurrence: { ...job.occurrence, at: dateOf(job.occurrence.at.getTime()) } }
+}
+
 const whoOf = ({ name }: Definition) => `the handler of the queue ${name}`
 
 /** Whether another has withdrawn, replaced or cancelled the job. Then no error of its attempt is a failure (WF89). */
@@ -180,7 +188,7 @@ const commitWith =
   ): Consumer["onFailed"] =>
   (job, error, ending) => {
     const { element, id } = itemOf(job)
-    const info = { id, attempts: job.attempts, idempotencyKey: job.idempotencyKey ?? id, error }
+    const info = { ...infoOf(id, job.attempts, job), error }
     // `ending` is the fence. It comes first, so that the program can withdraw or replace the failed job.
     const body = Effect.gen(function* () {
       yield* Effect.orDie(writeAll(yield* DbWrite, [ending]))

@@ -3,8 +3,10 @@ import type * as Work from "@distri/core/cloud/workflows/Work"
 import type {
   FindGroup,
   ListJobs,
+  ListSchedules,
   SteerJobs,
-  SteerQueue
+  SteerQueue,
+  SteerSchedule
 } from "@distri/core/cloud/workflows/WorkflowServices"
 import { Database } from "@distri/core/database/node/Database"
 import { Masker } from "@distri/core/unstable/cloud/internal/failures/Masker"
@@ -33,6 +35,7 @@ import * as Tally from "../storage/tally.ts"
 import * as Flow from "./flow.ts"
 import { defaultLimit, didYouMean, findSimilar, notFound, refuse } from "../storage/lookups.ts"
 import type { Parts } from "./parts.ts"
+import * as Schedules from "./schedules.ts"
 
 const { collection } = Jobs
 const storedStates = ["pending", "queued", "completed", "failed"] as const
@@ -78,11 +81,15 @@ const firstOf = ({ documents }: Controller, filter: Fields) =>
   )
 
 /** The names of all queues, by hash. */
-const allQueues = Effect.fnUntraced(function* ({ controller, queueNames }: Parts) {
+const allQueues = Effect.fnUntraced(function* (
+  { controller, queueNames }: Parts,
+  scheduled: ReadonlyArray<string>
+) {
   const { awaitVersion, documents } = controller
   yield* awaitVersion(0)
   const names = new Map(queueNames)
-  for (const name of Flow.stoppedQueues(controller)) names.set(hashOf(name), name)
+  for (const name of [...Flow.stoppedQueues(controller), ...scheduled])
+    names.set(hashOf(name), name)
   for (const state of storedStates)
     for (const queue of yield* valuesOf(documents, Jobs, { state }, "queue", "at", "position"))
       if (!names.has(queue) || names.get(queue) === `#${queue}`) {
@@ -94,8 +101,9 @@ const allQueues = Effect.fnUntraced(function* ({ controller, queueNames }: Parts
 
 export const make = Effect.fnUntraced(function* (parts: Parts) {
   const { controller, queueNames, queueSchemas } = parts
+  const schedules = yield* Schedules.make(parts)
   const findQueue = Effect.fnUntraced(function* (name: string) {
-    const names = yield* allQueues(parts)
+    const names = yield* allQueues(parts, yield* schedules.queues)
     const queue = [hashOf(name), name.slice(1)].find((each) => names.has(each))
     return queue ?? (yield* notFound(`queue ${JSON.stringify(name)}`, [...names.values()]))
   })
@@ -106,7 +114,11 @@ export const make = Effect.fnUntraced(function* (parts: Parts) {
     if ((yield* countsOf(queue)).waiting === 0) return false
     return (yield* firstOf(controller, { ...filters.waiting, queue, cause: noRoom })) !== undefined
   })
-  const summarize = Effect.fnUntraced(function* ([queue, name]: readonly [string, string]) {
+  const summarize = Effect.fnUntraced(function* (
+    queue: string,
+    name: string,
+    hasSchedules: boolean
+  ) {
     const counts = yield* countsOf(queue)
     const retrying = counts.pending === 0 ? 0 : (yield* countsWithCauseOf(queue)).pending
     const next = yield* firstOf(controller, { ...filters.pending, queue })
@@ -119,13 +131,24 @@ export const make = Effect.fnUntraced(function* (parts: Parts) {
       ...(isDue && { oldestAt: next.at }),
       ...(waitsFor !== undefined && { waitsFor }),
       ...((yield* lacksRoom(queue)) && { waitsForRoom: true }),
+      ...(hasSchedules && { hasSchedules }),
       ...Flow.summarize(controller, queue, name)
     }
   })
 
   const { readPage, readPending } = yield* makePages
   return {
-    summaries: Effect.flatMap(allQueues(parts), (names) => Effect.forEach(names, summarize)),
+    summaries: Effect.gen(function* () {
+      const scheduled: ReadonlyArray<string> = yield* schedules.queues
+      const names = yield* allQueues(parts, scheduled)
+      return yield* Effect.forEach(names, ([queue, name]) =>
+        summarize(queue, name, scheduled.includes(name))
+      )
+    }),
+    listSchedules: (query: Rpc.Payload<typeof ListSchedules>) =>
+      Effect.andThen(findQueue(query.queue), schedules.list(query)),
+    steerSchedule: (order: Rpc.Payload<typeof SteerSchedule>) =>
+      Effect.andThen(findQueue(order.queue), schedules.steer(order)),
     list: Effect.fnUntraced(function* (query: Rpc.Payload<typeof ListJobs>) {
       const { cursor, limit = defaultLimit, queue: name, state = "failed" } = query
       const queue = yield* findQueue(name)

@@ -193,11 +193,53 @@ export class Jobs extends Collection.make(`${prefix}jobs`, {
     /** Its priority and the hash of its group, if its queue has flow control (`pure/Lanes.ts`). */
     lane: optional(Schema.String),
     /** The name of its group. */
-    group: optional(Schema.String)
+    group: optional(Schema.String),
+    /** The id of the schedule that has added it, and its planned time. */
+    occurrence: optional(Schema.Struct({ schedule: Schema.String, at: Schema.Date }))
   }),
   indexes: [{ name: "due", keys: ["state", "queue", "at", "position"] }]
 }) {}
 export type Job = Collection.Type<typeof Jobs>
+
+/** One per schedule of a queue. The collection exists only in a cloud that has had one. */
+export class Schedules extends Collection.make(`${prefix}schedules`, {
+  document: Schema.Struct({
+    /** The hash of `name` and `id`. */
+    _id: Schema.String,
+    /** The queue's name. */
+    name: Schema.String,
+    id: Schema.String,
+    /** The payload of its jobs, as JSON. */
+    element: Schema.String,
+    timing: Schema.Union([
+      Schema.Struct({ cron: Schema.String, zone: Schema.String }),
+      Schema.Struct({ everyMs: Schema.Number, offsetMs: Schema.Number })
+    ]),
+    overlap: Schema.Literals(["skip", "allow"]),
+    catchUp: Schema.Literals(["once", "all"]),
+    lane: optional(Schema.String),
+    group: optional(Schema.String),
+    ownerCollection: optional(Schema.String),
+    ownerId: optional(Schema.String),
+    isPaused: Schema.Boolean,
+    /** The planned time of the next occurrence. */
+    at: Schema.Date,
+    /** The planned time of the latest job. */
+    lastAt: optional(Schema.Date),
+    /** How many occurrences were skipped since that job, because it was still open. */
+    skipped: optional(Schema.Number)
+  }),
+  indexes: [
+    { name: "due", keys: ["isPaused", "at"] },
+    { name: "list", keys: ["name", "id"] },
+    { name: "group", keys: ["name", "group", "id"] },
+    { name: "owner", keys: ["ownerCollection", "ownerId"] }
+  ]
+}) {}
+export type Schedule = Collection.Type<typeof Schedules>
+
+export const exists = ({ host }: Database["Service"], collection: string): boolean =>
+  Tree.get(host!.current().collections, collection) !== undefined
 
 /** Every job is in every index, so each of these is built only when the first job needs it. */
 export const jobIndexes = {

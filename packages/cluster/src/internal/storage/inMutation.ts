@@ -10,10 +10,10 @@ import { MessageStorage } from "effect/cluster/MessageStorage"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Tracer from "effect/Tracer"
-import { Jobs, Leases, Locks, Requests, Runs, Steps } from "./collections.ts"
+import { Jobs, Leases, Locks, Requests, Runs, Schedules, Steps } from "./collections.ts"
 import * as Transaction from "./transaction.ts"
 
-const definitions: ReadonlyArray<Any> = [Jobs, Leases, Locks, Requests, Runs, Steps]
+const definitions: ReadonlyArray<Any> = [Jobs, Leases, Locks, Requests, Runs, Schedules, Steps]
 const definitionOf = ({ collection }: SingleOperation) =>
   definitions.find((each) => each.collection === collection)!
 

@@ -126,6 +126,25 @@ export const Job = Schema.Struct({
 /** @category models */
 export type Job = typeof Job.Type
 
+/** A schedule of a queue. It has either `cron` and `zone`, or `everyMs`. @category schemas */
+export const JobSchedule = Schema.Struct({
+  queue: Schema.String,
+  id: Schema.String,
+  payload: Schema.String,
+  cron: optional(Schema.String),
+  zone: optional(Schema.String),
+  everyMs: optional(Schema.Number),
+  group: optional(Schema.String),
+  isPaused: Schema.Boolean,
+  nextAt: optional(Schema.Date),
+  /** The planned time of its latest job. */
+  lastAt: optional(Schema.Date),
+  /** How many occurrences were skipped since then, because that job had not ended. */
+  skipped: Schema.Int
+})
+/** @category models */
+export type JobSchedule = typeof JobSchedule.Type
+
 /** @category schemas */
 export const WorkflowSummary = Schema.Struct({
   name: Schema.String,
@@ -152,6 +171,7 @@ export const QueueSummary = Schema.Struct({
   /** Until when a `RetryAfterError` holds the whole queue back. */
   heldUntil: optional(Schema.Date),
   hasGroups: optional(Schema.Boolean),
+  hasSchedules: optional(Schema.Boolean),
   /** The limits of the consumer that has started last, as in "20 running, 5 per 1s; each group: 4 running". */
   limits: optional(Schema.String)
 })

@@ -15,7 +15,7 @@ import { systemPrefix } from "../../database/node/internal/systemCollections.ts"
 import { redirect } from "../../rpc/RequestContext.ts"
 import * as Service from "../../rpc/Service.ts"
 import { requireCloudKey } from "../AccessServices.ts"
-import { Job, JobState, Run, RunDetail, RunState, WorkSummary } from "./Work.ts"
+import { Job, JobSchedule, JobState, Run, RunDetail, RunState, WorkSummary } from "./Work.ts"
 
 /** No node of the cloud is a runner. @category errors */
 export class NoRunner extends Schema.TaggedError<NoRunner>()("NoRunner", {}) {
@@ -160,6 +160,29 @@ export class FindGroup extends Service.make("distri/FindGroup", {
   error: readError
 }) {}
 
+/** Lists the schedules of a queue in the order of their ids. `total` counts all pages. @category protocols */
+export class ListSchedules extends Service.make("distri/ListSchedules", {
+  ...reads,
+  payload: Schema.Struct({ queue: Schema.String, ...page }),
+  success: Schema.Struct({
+    schedules: Schema.Array(JobSchedule),
+    total: Schema.Int,
+    next: optional(Schema.String)
+  }),
+  error: readError
+}) {}
+
+/** Pauses, resumes or deletes a schedule. Returns false if there was nothing to change. @category protocols */
+export class SteerSchedule extends Service.make("distri/SteerSchedule", {
+  ...steers,
+  payload: Schema.Struct({
+    queue: Schema.String,
+    id: Schema.String,
+    action: Schema.Literals(["pause", "resume", "delete"])
+  }),
+  success: Schema.Boolean
+}) {}
+
 /** @category protocols */
 export class WorkflowServices extends RpcGroup.make(
   SummarizeWork,
@@ -170,7 +193,9 @@ export class WorkflowServices extends RpcGroup.make(
   ListJobs,
   SteerJobs,
   SteerQueue,
-  FindGroup
+  FindGroup,
+  ListSchedules,
+  SteerSchedule
 ) {}
 
 type Services = RpcGroup.Rpcs<typeof WorkflowServices>
@@ -181,9 +206,9 @@ type HandlersOf<All extends Services> = {
   ) => Effect.Effect<Rpc.Success<Each>, Rpc.Error<Each>>
 }
 
-type Optional = typeof SteerQueue | typeof FindGroup
+type Optional = typeof SteerQueue | typeof FindGroup | typeof ListSchedules | typeof SteerSchedule
 
-/** A node without a handler for `SteerQueue` or `FindGroup` sends its callers to another. @category models */
+/** A node without one of the optional handlers sends its callers to another. @category models */
 export type Handlers = HandlersOf<Exclude<Services, Optional>> & Partial<HandlersOf<Optional>>
 
 /** The `Database` stands for its node. */

@@ -7,18 +7,20 @@ import {
   DescribeRun,
   ListJobs,
   ListRuns,
+  ListSchedules,
   SteerJobs,
   SteerMessage,
   SteerQueue,
-  SteerRun
+  SteerRun,
+  SteerSchedule
 } from "@distri/core/cloud/workflows/WorkflowServices"
 import { badRequest, queryDecoder, type Route } from "@distri/gateway/Http"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import { type Allowed, requireCalls } from "./allowed.ts"
 
-const reading = [ListRuns, DescribeRun, ListJobs]
-const steering = [SteerRun, SteerMessage, SteerJobs, SteerQueue]
+const reading = [ListRuns, DescribeRun, ListJobs, ListSchedules]
+const steering = [SteerRun, SteerMessage, SteerJobs, SteerQueue, SteerSchedule]
 
 export type ReadingService = (typeof reading)[number]
 export type SteeringService = (typeof steering)[number]

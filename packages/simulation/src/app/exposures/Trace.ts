@@ -193,6 +193,11 @@ export class Tracer {
     call: Pick<Use, "args" | "isLate" | "isRuled" | "result">
   ) {
     const trace = flow.isInWorkflow ? undefined : flow.trace
+    if (name.endsWith(".schedule")) {
+      const work = this.passOn(flow, `the payload of ${name}`, call.args[1])
+      trace?.passedOn.push(...work.given)
+      return void this.origins.set(keyOf(call.args[0]), work)
+    }
     if (/\.(offer|publish)$/.test(name)) {
       const work = this.passOn(flow, `the payload of ${name}`, call.args[0])
       trace?.passedOn.push(...work.given)

@@ -12,7 +12,7 @@ export interface Control {
   readonly leaves?: ReadonlyArray<Leaf>
 }
 
-const jobs = "distri--cluster-jobs"
+const [jobs, schedules] = ["distri--cluster-jobs", "distri--cluster-schedules"]
 
 /** Without such a job, only the id tells whose it would have been. */
 const ofJob = (state: State, queue: string, id: unknown): Control => {
@@ -21,6 +21,19 @@ const ofJob = (state: State, queue: string, id: unknown): Control => {
     if (document["name"] !== queue || document["state"] === "completed") continue
     const item = JSON.parse(document["item"] as string)
     if (item.id === id) return { target: queue, leaves: leavesIn([item, document["group"]]) }
+  }
+  return { target: queue, leaves: leavesIn(id) }
+}
+
+const ofSchedule = (state: State, queue: string, id: unknown): Control => {
+  const stored = Tree.get(state.collections, schedules)
+  for (const [, { document }] of stored ? Tree.entries(stored.documents) : []) {
+    if (document["name"] !== queue || document["id"] !== id) continue
+    const element = JSON.parse(document["element"] as string)
+    return {
+      target: queue,
+      leaves: leavesIn([id, element, document["group"], document["ownerId"]])
+    }
   }
   return { target: queue, leaves: leavesIn(id) }
 }
@@ -41,6 +54,8 @@ export const controlOf = (
   if (method === "offer")
     return second?.ifExists === "replace" ? ofJob(state, target, second.id) : undefined
   if (method === "withdraw") return ofJob(state, target, first)
+  if (/^((un)?schedule|(pause|resume)Schedule)$/.test(method))
+    return ofSchedule(state, target, first)
   if (/^(pause|resume)Group$/.test(method)) return { target, leaves: leavesIn(first) }
   return /^(pause|resume)$/.test(method) ? { target } : undefined
 }

@@ -1,0 +1,189 @@
+/** Changes and reads the schedules of a queue, in a mutation or a query (WF110). `scheduler.ts` adds their jobs. */
+import { DbRead } from "@distri/core/functions/DbRead"
+import { DbWrite } from "@distri/core/functions/DbWrite"
+import { exactJson } from "@distri/core/rpc/codec/exactJson"
+import * as JsonMarks from "@distri/core/rpc/codec/jsonMarks"
+import type { SingleOperation } from "@distri/store/command/Command"
+import * as Clock from "effect/Clock"
+import * as Effect from "effect/Effect"
+import * as Equal from "effect/Equal"
+import * as Option from "effect/Option"
+import * as Schema from "effect/Schema"
+import * as Struct from "effect/Struct"
+import { Jobs, type Schedule, Schedules, toJson } from "../storage/collections.ts"
+import { dateOf, hashOf } from "../storage/envelopes.ts"
+import { writeAll } from "../storage/inMutation.ts"
+import { refuse } from "../transact/work.ts"
+import { laneFor, warnIfUnconsumed } from "./offers.ts"
+import type { ScheduleInfo, ScheduleOptions, ScheduleQuery } from "./options.ts"
+import type { Policy } from "./policy.ts"
+import { runnerOfMutation } from "./runners.ts"
+import { timesOf, timingOf } from "./timing.ts"
+
+const { collection } = Schedules
+
+export interface Definition {
+  readonly name: string
+  readonly schema: Schema.Codec<unknown, unknown>
+  readonly policy: Policy
+}
+
+export type Action = "pause" | "resume" | "delete"
+
+export const occurrenceIdOf = ({ id }: Schedule, at: Date): string => `${id}@${at.toISOString()}`
+
+/** The `_id` of its latest job. */
+export const lastJobOf = (schedule: Schedule): string | undefined =>
+  schedule.lastAt && hashOf(schedule.name, occurrenceIdOf(schedule, schedule.lastAt))
+
+/** Deletes the latest job of each schedule, unless it runs or has ended. */
+export const withdrawalOf = (schedules: ReadonlyArray<Schedule>): SingleOperation => {
+  const $in = schedules.flatMap((schedule) => lastJobOf(schedule) ?? [])
+  // In `$and`, so that the search goes by id.
+  const filter = { _id: { $in }, $and: [{ state: "pending" }, { claim: null }] }
+  return { _tag: "DeleteDocuments", collection: Jobs.collection, filter }
+}
+
+/** Never the time of an earlier job, even if this node's clock is behind. */
+const nextAt = (timing: Schedule["timing"], nowMs: number, lastAt?: Date) =>
+  dateOf(timesOf(timing).after(Math.max(nowMs, lastAt?.getTime() ?? 0)))
+
+/** The writes of an action. There are none if it changes nothing. */
+export const writesOf = (
+  action: Action,
+  stored: Schedule,
+  nowMs: number
+): ReadonlyArray<SingleOperation> => {
+  const place = { collection, id: stored._id }
+  if (action === "delete") return [{ _tag: "DeleteDocument", ...place }, withdrawalOf([stored])]
+  if (stored.isPaused === (action === "pause")) return []
+  const set = stored.isPaused
+    ? { isPaused: false, at: nextAt(stored.timing, nowMs, stored.lastAt) }
+    : { isPaused: true }
+  return [{ _tag: "UpdateDocument", ...place, set }]
+}
+
+const writerFor = (name: string) =>
+  Effect.flatMap(Effect.serviceOption(DbWrite), (write) =>
+    Option.isSome(write)
+      ? Effect.succeed(write.value)
+      : refuse(
+          `only a mutation can change a schedule of the queue ${name}; do that there, in a consumer, or in a block of transact`
+        )
+  )
+
+const readerFor = (name: string) =>
+  Effect.flatMap(Effect.serviceOption(DbRead), (reader) =>
+    Option.isSome(reader)
+      ? Effect.succeed(reader.value)
+      : refuse(
+          `only a query or a mutation can read the schedules of the queue ${name}; in background work, use read(...)`
+        )
+  )
+
+const find = (name: string, id: string) =>
+  Effect.flatMap(readerFor(name), (reader) =>
+    Effect.map(
+      reader.get(Schedules, hashOf(name, id)),
+      (found) => found?.document as Schedule | undefined
+    )
+  )
+
+export const upsert = Effect.fnUntraced(function* (
+  { name, policy, schema }: Definition,
+  id: string,
+  value: unknown,
+  options: ScheduleOptions
+) {
+  const write = yield* writerFor(name)
+  const runner = yield* runnerOfMutation
+  runner.queueSchemas.set(name, schema)
+  warnIfUnconsumed(runner, name)
+  const [_id, { owner, priority }] = [hashOf(name, id), options]
+  const timing = yield* timingOf(options, _id)
+  if (owner && !(yield* (yield* readerFor(name)).get(owner.collection, owner.id)))
+    return yield* refuse(
+      `the owner of a schedule of the queue ${name} is not in ${owner.collection.collection}, or the caller may not read it; add the document first`
+    )
+  const element = yield* Schema.encodeEffect(exactJson(schema))(value).pipe(
+    Effect.mapError(
+      ({ message }) => new TypeError(`this is no job of the queue ${name}: ${message}`)
+    ),
+    Effect.flatMap((json) => toJson(`an element of the queue ${name}`, [json])),
+    Effect.orDie
+  )
+  const declared = {
+    _id,
+    name,
+    id,
+    element,
+    timing,
+    overlap: options.overlap ?? "skip",
+    catchUp: options.catchUp ?? "once",
+    ...laneFor(name, policy, value, priority),
+    ...(owner && { ownerCollection: owner.collection.collection, ownerId: owner.id })
+  }
+  const [stored, nowMs] = [yield* find(name, id), yield* Clock.currentTimeMillis]
+  if (stored && Equal.equals(Struct.omit(stored, stateFields), declared)) return false
+  // An occurrence that is due already is not lost to a new timing.
+  const keepsTime = stored && (Equal.equals(stored.timing, timing) || stored.at.getTime() <= nowMs)
+  const replace = {
+    ...(stored ? Struct.pick(stored, stateFields) : { isPaused: false }),
+    ...declared,
+    at: keepsTime ? stored.at : nextAt(timing, nowMs, stored?.lastAt)
+  }
+  yield* Effect.orDie(
+    write(Schedules, { _tag: "UpdateDocument", collection, id: _id, replace, upsert: true })
+  )
+  return true
+})
+
+const stateFields = ["isPaused", "at", "lastAt", "skipped"] as const
+
+export const steer = Effect.fnUntraced(function* (name: string, id: string, action: Action) {
+  const [write, stored] = [yield* writerFor(name), yield* find(name, id)]
+  const writes = stored ? writesOf(action, stored, yield* Clock.currentTimeMillis) : []
+  yield* Effect.orDie(writeAll(write, writes))
+  return writes.length > 0
+})
+
+/** The stored JSON is a list of one, because a payload may be undefined. */
+export const elementOf = ({ element }: Schedule): unknown =>
+  (JsonMarks.parse(element) as [unknown])[0]
+
+export const describe = ({ at, group, id, isPaused, lastAt, skipped = 0, timing }: Schedule) => ({
+  id,
+  ...("cron" in timing ? timing : { everyMs: timing.everyMs }),
+  ...(group !== undefined && { group }),
+  isPaused,
+  ...(!isPaused && { nextAt: dateOf(at.getTime()) }),
+  ...(lastAt && { lastAt: dateOf(lastAt.getTime()) }),
+  skipped
+})
+
+const infoOf = ({ schema }: Definition, stored: Schedule): Effect.Effect<ScheduleInfo<unknown>> =>
+  Schema.decodeUnknownEffect(exactJson(schema))(elementOf(stored)).pipe(
+    Effect.catch(() => Effect.undefined),
+    Effect.map((value) => ({ ...describe(stored), value }))
+  )
+
+export const get = (definition: Definition, id: string) =>
+  Effect.flatMap(find(definition.name, id), (stored) =>
+    stored ? Effect.asSome(infoOf(definition, stored)) : Effect.succeedNone
+  )
+
+export const queryOf = (name: string, { after, group }: ScheduleQuery) => ({
+  collection,
+  filter: {
+    name,
+    ...(group !== undefined && { group }),
+    ...(after !== undefined && { id: { $gt: after } })
+  },
+  sort: [["id", 1]] as const
+})
+
+export const list = Effect.fnUntraced(function* (definition: Definition, query: ScheduleQuery) {
+  const read = { ...queryOf(definition.name, query), limit: query.limit ?? 100 }
+  const found = yield* (yield* readerFor(definition.name)).find(Schedules, read)
+  return yield* Effect.forEach(found, ({ document }) => infoOf(definition, document as Schedule))
+})

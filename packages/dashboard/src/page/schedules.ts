@@ -1,0 +1,61 @@
+/** The schedules of a queue. An opened one shows its payload, and can be paused, resumed or deleted. */
+import type { JobSchedule } from "@distri/core/cloud/workflows/Work"
+import type { Json } from "../internal/api.ts"
+import { h } from "./dom.ts"
+import { dateTime, number } from "./format.ts"
+import { accordion, type Panel, table } from "./widgets.ts"
+import { Actions, fields, gistCell, labelled, Listing, read, steer } from "./work.ts"
+
+type Schedule = Json<JobSchedule>
+
+const timingOf = ({ cron, everyMs, zone }: Schedule) =>
+  everyMs === undefined ? `${cron} (${zone})` : `every ${number(everyMs / 1000)} s`
+
+export class SchedulesPanel implements Panel {
+  readonly #listing: Listing<{
+    readonly schedules: ReadonlyArray<Schedule>
+    readonly next?: string
+  }>
+  readonly #actions = new Actions(() => this.#listing.load())
+  readonly #row = accordion((id) => ({ view: () => this.#scheduleView(id) }))
+
+  constructor(queue: string) {
+    this.#listing = new Listing((paging) => read("distri/ListSchedules", { queue, ...paging }))
+  }
+
+  view() {
+    const rowOf = (schedule: Schedule) =>
+      this.#row(schedule.id, undefined, [
+        labelled("When", timingOf(schedule)),
+        labelled("Next", schedule.nextAt ? dateTime(schedule.nextAt) : "paused"),
+        labelled("Skipped", number(schedule.skipped)),
+        gistCell(schedule)
+      ])
+    return [
+      ...this.#listing.view(({ schedules }) =>
+        schedules.length === 0
+          ? h("p", {}, "There are no schedules.")
+          : h(
+              "div",
+              { class: "jobs" },
+              table(["Schedule", "When", "Next", "Skipped", "Payload"], schedules.flatMap(rowOf))
+            )
+      ),
+      this.#actions.outcome()
+    ]
+  }
+
+  #scheduleView(id: string) {
+    const { group, isPaused, lastAt, payload, queue } = this.#listing.page!.schedules.find(
+      (each) => each.id === id
+    )!
+    return [
+      fields({ Payload: payload, Group: group, "Latest job": lastAt && dateTime(lastAt) }),
+      this.#actions.buttons(
+        `the schedule ${id}`,
+        [isPaused ? "resume" : "pause", "delete"],
+        (action) => steer("distri/SteerSchedule", { queue, id, action })
+      )
+    ]
+  }
+}
