@@ -20,6 +20,7 @@ import type { DbRead } from "@distri/core/functions/DbRead"
 import type { DbWrite } from "@distri/core/functions/DbWrite"
 import { witnessed, witnessedWrite } from "@distri/core/unstable/functions/node/Inspection"
 import * as Options from "@distri/core/Options"
+import * as DateTime from "effect/DateTime"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
@@ -48,6 +49,7 @@ import type {
 } from "./internal/jobs/options.ts"
 import * as Schedules from "./internal/jobs/schedules.ts"
 import type { InvalidSchedule } from "./ClusterError.ts"
+import { waitsOf } from "./internal/jobs/debounce.ts"
 import * as Pauses from "./internal/jobs/pauses.ts"
 import * as Policy from "./internal/jobs/policy.ts"
 import { offerAnywhere } from "./internal/jobs/offers.ts"
@@ -166,8 +168,7 @@ export const make = <const Name extends string, S extends Schema.Codec<unknown, 
   const definition = { ...options, name, schema, policy, hasConsume: true }
   const add = witnessed("db", `${name}.offer`, (value: unknown, options: OfferOptions = {}) => {
     checkOffer(options)
-    if (options.ifExists !== undefined && options.id === undefined)
-      throw new TypeError(`ifExists of an offer to the queue ${name} needs the option id`)
+    checkCombination(name, options)
     return Effect.catchDefect(offerAnywhere(definition, value, options), (defect) =>
       Effect.die(
         Schema.isSchemaError(defect)
@@ -326,6 +327,43 @@ const delay: Options.Rule = (value) => {
   )
 }
 
+const at: Options.Rule = (value) =>
+  (Predicate.isDate(value) ? !Number.isNaN(value.getTime()) : DateTime.isDateTime(value)) ||
+  "a valid Date or a DateTime"
+
+const checkDebounce = Options.checker<NonNullable<OfferOptions["debounce"]>>(
+  "debounce of an offer",
+  { wait: delay, maxWait: delay },
+  { strict: true, synonyms: { delay: "wait", period: "wait", timeout: "maxWait" } }
+)
+
+const debounce: Options.Rule = (value) => {
+  const example = `{ wait: "5 seconds", maxWait: "1 minute" }`
+  if (!Predicate.isObject(value) || Duration.isDuration(value))
+    return `an object, such as ${example}`
+  checkDebounce(value as never)
+  if (Predicate.isNullish(value["wait"])) return `an object with wait, such as ${example}`
+  const { maxWaitMs, waitMs } = waitsOf(value as never)
+  return waitMs <= maxWaitMs || `an object whose maxWait is at least its wait, such as ${example}`
+}
+
+const exclusive = [
+  ["at", "delay"],
+  ["debounce", "delay"],
+  ["debounce", "at"],
+  ["debounce", "key"],
+  ["debounce", "ifExists"]
+] as const
+
+const checkCombination = (name: string, options: OfferOptions) => {
+  for (const option of ["ifExists", "debounce"] as const)
+    if (options[option] !== undefined && options.id === undefined)
+      throw new TypeError(`${option} of an offer to the queue ${name} needs the option id`)
+  for (const [one, other] of exclusive)
+    if (options[one] !== undefined && options[other] !== undefined)
+      throw new TypeError(`an offer to the queue ${name} takes ${one} or ${other}, but not both`)
+}
+
 const groupAdvice = `for fair turns, pass group: (job) => job.teamId to Queue.make; for strict order, use "key"`
 
 const priority: Options.Rule = (value) =>
@@ -363,6 +401,8 @@ const checkOffer = Options.checker<OfferOptions>(
   "offer",
   {
     delay,
+    at,
+    debounce,
     id: Options.text,
     ifExists: Options.oneOf("keep", "replace"),
     key: Options.text,
@@ -370,7 +410,14 @@ const checkOffer = Options.checker<OfferOptions>(
   },
   {
     strict: true,
-    synonyms: { jobId: "id", startAfter: "delay", group: groupAdvice, groupId: groupAdvice }
+    synonyms: {
+      jobId: "id",
+      startAfter: "delay",
+      runAt: "at",
+      repeat: "call schedule instead of offer",
+      group: groupAdvice,
+      groupId: groupAdvice
+    }
   }
 )
 

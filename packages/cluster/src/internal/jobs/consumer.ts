@@ -20,7 +20,11 @@ export interface Consumer {
   readonly groupOfJob?: (job: Job) => Effect.Effect<string | undefined>
   /** Commits `ending`, which marks the job as failed, with the program's writes. Fails if the program does. */
   readonly onFailed?:
-    | ((job: ClaimedJob, error: unknown, ending: SingleOperation) => Effect.Effect<void, unknown>)
+    | ((
+        job: ClaimedJob,
+        error: unknown,
+        ending: ReadonlyArray<SingleOperation>
+      ) => Effect.Effect<void, unknown>)
     | undefined
 }
 
@@ -54,13 +58,14 @@ export const currentConsumer = Effect.map(Taken, (taken): Consumer => taken?.con
 export const noteTaken = (job: ClaimedJob, awaitLoss: Effect.Effect<void>) =>
   Effect.map(Taken, (taken) => void Object.assign(taken ?? {}, { job, awaitLoss }))
 
-/** A handler ends with its claim if another job may then take its key (WF24) or its slot (WF95). */
+/** A handler ends with its claim if another job may then take its key (WF24), its debounced id (WF116) or its slot (WF95). */
 const whileClaimed = <A, E, R>(
   handler: Effect.Effect<A, E, R>,
   { awaitLoss, consumer, job }: Slot
 ) => {
   const hasSlot = consumer.policy !== undefined && limitsRunning(consumer.policy)
-  if (job?.key === undefined && !hasSlot && consumer.interruptible !== true) return handler
+  const isExclusive = job?.key !== undefined || job?.deadline !== undefined
+  if (!isExclusive && !hasSlot && consumer.interruptible !== true) return handler
   const stop = Effect.flatMap(awaitLoss!, () =>
     Effect.die(new Error("the job was cancelled, or its worker could not renew its lease"))
   )

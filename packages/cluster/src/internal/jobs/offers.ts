@@ -9,6 +9,7 @@ import type { SingleOperation, UpdateDocument } from "@distri/store/command/Comm
 import { Sharding } from "effect/cluster/Sharding"
 import * as Context from "effect/Context"
 import { SecureRandom } from "effect/crypto/SecureRandom"
+import * as DateTime from "effect/DateTime"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import { type PersistedQueueError, PersistedQueueStore } from "effect/persistence/PersistedQueue"
@@ -26,11 +27,12 @@ import {
 } from "../storage/collections.ts"
 import { currentInstance, entityOfInstance, IsInActivity } from "../storage/currentWork.ts"
 import { jobPrefix } from "../storage/effectInternals.ts"
-import { hashOf } from "../storage/envelopes.ts"
+import { dateOf, hashOf } from "../storage/envelopes.ts"
 import * as GroupCommit from "../storage/groupCommit.ts"
 import type { CheckQuota } from "../storage/quota.ts"
 import { asPartOfRun } from "../workflows/replay.ts"
 import * as Withdrawal from "../workflows/withdrawal.ts"
+import { addDebounced } from "./debounce.ts"
 import type { OfferOptions } from "./options.ts"
 import * as Policy from "./policy.ts"
 import { laneFieldsOf } from "./upkeep.ts"
@@ -64,7 +66,7 @@ interface Definition {
 export const offerAnywhere = Effect.fnUntraced(function* (
   { name, schema, hasConsume, policy = Policy.none }: Definition,
   value: unknown,
-  { deduplicate, id: givenId, ifExists, key, priority, ...options }: Options
+  { at, debounce, deduplicate, id: givenId, ifExists, key, priority, ...options }: Options
 ) {
   const context = yield* Effect.context<never>()
   const write = Context.getOrUndefined(context, DbWrite)
@@ -72,6 +74,7 @@ export const offerAnywhere = Effect.fnUntraced(function* (
   const laneFields = laneFor(name, policy, value, priority)
   if (write === undefined && givenId === undefined) yield* refuseInBody(name)
   if (write === undefined && ifExists === "replace") yield* needsMutation("replace", name)
+  if (write === undefined && debounce) yield* needsMutation("debounce", name)
   const runner = yield* write === undefined
     ? runnerOutsideMutation(context, name)
     : runnerOfMutation
@@ -92,6 +95,8 @@ export const offerAnywhere = Effect.fnUntraced(function* (
     key,
     element,
     delay,
+    at: at ? futureOf(at, runner) : undefined,
+    debounce,
     deduplicate,
     isCustomId: givenId !== undefined,
     ifExists,
@@ -102,6 +107,12 @@ export const offerAnywhere = Effect.fnUntraced(function* (
   else yield* addTo(write, runner, offer)
   return id
 }, Effect.orDie)
+
+/** A job for a past time must not get ahead of the jobs that wait. */
+const futureOf = (at: Date | DateTime.DateTime, { context }: Runner) => {
+  const ms = DateTime.toEpochMillis(DateTime.makeUnsafe(at))
+  return ms > Context.get(context, Database).host!.current().time ? dateOf(ms) : undefined
+}
 
 /** Undefined for a job of a queue without flow control. */
 export const laneFor = (name: string, policy: Policy.Policy, value: unknown, priority?: number) =>
@@ -132,6 +143,7 @@ const refuseInBody = Effect.fnUntraced(function* (name: string) {
 /** If the queue already has a job with this id, the offer replaces it or has no effect. */
 const addTo = (write: DbWrite["Service"], { context, operationsOfOffer }: Runner, offer: Offer) =>
   Effect.flatMap(operationsOfOffer(offer), (operations) => {
+    if (offer.debounce) return addDebounced(write, offer, operations)
     const adding = writeAll(write, operations)
     if (offer.ifExists === "replace") return Effect.andThen(freeId(write, offer), adding)
     return Effect.catchTag(adding, "ConditionFailed", () =>
@@ -175,6 +187,8 @@ const runnerOutsideMutation = (context: Context.Context<never>, name: string) =>
 export type Offer = Parameters<PersistedQueueStore["Service"]["offer"]>[0] & {
   readonly key?: string | undefined
   readonly ifExists?: "keep" | "replace" | undefined
+  readonly at?: Date | undefined
+  readonly debounce?: OfferOptions["debounce"]
   readonly occurrence?: Job["occurrence"]
   readonly laneFields?: ReturnType<typeof laneFieldsOf> | undefined
 }
@@ -204,11 +218,12 @@ export const makeOperationsOfOffer = (
       position: nextPosition(),
       run,
       ...laneFields,
+      ...(offer.at && { at: offer.at }),
       ...(!isCustomId && { isAnonymous: true }),
       ...(occurrence && { occurrence, isAnonymous: true }),
       ...(isCustomId && !name.startsWith(jobPrefix) && { idempotencyKey: yield* random.uuidV4() })
     }
-    const { currentDate } = dueIn(delay ?? Duration.zero)
+    const { currentDate } = offer.at ? { currentDate: {} } : dueIn(delay ?? Duration.zero)
     // An upsert, because only an update can write the log time. Its condition holds for no stored job.
     const add: SingleOperation = {
       _tag: "UpdateDocument",

@@ -1,5 +1,6 @@
 /** The options of queues, and what a handler learns of its job. `Queue.ts` exports them. */
 import type * as Collection from "@distri/core/database/collection/Collection"
+import type * as DateTime from "effect/DateTime"
 import type * as Duration from "effect/Duration"
 import type * as Schedule from "effect/Schedule"
 
@@ -36,11 +37,21 @@ export interface QueueOptions<Value = any> {
 export interface OfferOptions {
   /** The job starts no earlier than this time after its commit. */
   readonly delay?: Duration.Input | undefined
+  /** The job starts no earlier than this time. A time in the past means now. */
+  readonly at?: Date | DateTime.DateTime | undefined
+  /**
+   * Merges the offers with this `id` into one job, which has the latest value. It is due `wait` after the last offer,
+   * and at most `maxWait` after the first (default: 10 times `wait`). An offer during a run causes one more run
+   * afterwards. It needs a mutation.
+   */
+  readonly debounce?:
+    | { readonly wait: Duration.Input; readonly maxWait?: Duration.Input | undefined }
+    | undefined
   /** Names the job, for `withdraw`. A queue has one job with each id, also for a while after that has ended. */
   readonly id?: string | undefined
   /**
    * What to do if the queue has a job with this `id`: `keep` that, or `replace` it, which needs a mutation. By default
-   * it is kept, and a warning says so, unless it is still open and has the same value.
+   * it is kept, and a warning says so, unless it is still waiting and has the same value.
    */
   readonly ifExists?: "keep" | "replace" | undefined
   /**
@@ -58,7 +69,7 @@ export interface ConsumeOptions {
   readonly concurrency?: number | undefined
   /**
    * Interrupts the handler when its job is withdrawn, replaced or cancelled, or when the node loses its lease. By
-   * default, the handler runs on until its next transaction, unless the job has a `key` or its queue limits `running`.
+   * default, the handler runs on until its next transaction, unless the job has a `key`, is debounced, or its queue limits `running`.
    */
   readonly interruptible?: boolean | undefined
   /**

@@ -29,6 +29,7 @@ import * as Poison from "../leases/pure/Poison.ts"
 import { isDeliberate, retryOf, unwrapped } from "../transact/retries.ts"
 import type { ClaimedJob } from "../storage/currentWork.ts"
 import type { Consumer } from "./consumer.ts"
+import { successionOf } from "./debounce.ts"
 import { lacksRoom, noRoom, StillFull } from "./fullDatabase.ts"
 import { advance } from "./keys.ts"
 import { type Held, makeLeases } from "./leases.ts"
@@ -76,7 +77,7 @@ const outcomeUpdate = Effect.fnUntraced(function* (
       unset: [
         "waits",
         "cause",
-        ...["idempotencyKey", "key", "offeredAt", "lane", "group", "occurrence"].filter(
+        ...["idempotencyKey", "key", "offeredAt", "lane", "group", "occurrence", "deadline"].filter(
           (field) => field in job
         )
       ],
@@ -202,12 +203,12 @@ const giveUp = Effect.fnUntraced(function* (
     unset: ["waits"],
     ...dueIn(0)
   })
-  if (onFailed === undefined) return yield* release(job, failed(cause))
+  if (onFailed === undefined) return yield* release(job, failed(cause), ...successionOf(job))
 
   const skip = (why: string) =>
     Effect.andThen(
       log(`onFailed of ${what} has had no effect; fix it, and retry the job: ${why}`),
-      release(job, failed(`onFailed has failed too; see the log. ${cause}`))
+      release(job, failed(`onFailed has failed too; see the log. ${cause}`), ...successionOf(job))
     )
   if (historyOf(job).strikes >= strikesMax) return yield* skip("its process has ended each time")
   if (!failure) yield* Effect.ignore(update(job, { inc: { strikes: 1 } }))
@@ -218,8 +219,9 @@ const giveUp = Effect.fnUntraced(function* (
   )
   // A worker that stops here leaves the job claimed, so the next one gets here too.
   yield* Effect.interruptible(
-    Effect.catchCause(onFailed({ ...job, attempts }, error, ending), (own) =>
-      skip(textOfCause(own, job.decoded.value))
+    Effect.catchCause(
+      onFailed({ ...job, attempts }, error, [ending, ...successionOf(job)]),
+      (own) => skip(textOfCause(own, job.decoded.value))
     )
   )
 })
@@ -272,7 +274,7 @@ export const make = Effect.fnUntraced(function* (
     const outcome = yield* outcomeUpdate(database, exit, held, options)
     if (outcome === undefined) return yield* fail(held, options, failure)
     const next = !failure && job.key !== undefined ? [passOn(job.key)] : []
-    yield* release(job, outcome, ...next)
+    yield* release(job, outcome, ...next, ...(outcome === notAttempted ? [] : successionOf(job)))
   })
 
   const finish = (held: Held, exit: Exit.Exit<unknown, unknown>, options: TakeOptions) => {

@@ -16,6 +16,7 @@ import type { CheckQuota } from "../storage/quota.ts"
 import { notAhead } from "../storage/retentionClock.ts"
 import * as Claims from "./claims.ts"
 import { withCurrentJob } from "./consumer.ts"
+import { keepSuccessorsMoving } from "./debounce.ts"
 import { makeTake } from "./dispatcher.ts"
 import { keepLinesMoving } from "./keys.ts"
 import { makeOffer, makeOperationsOfOffer } from "./offers.ts"
@@ -49,7 +50,9 @@ export const make = Effect.fnUntraced(function* (options: Options) {
   const operationsOfOffer = makeOperationsOfOffer(checkQuota, nextPosition, yield* SecureRandom)
   // The workers have a group of their own, so that no renewal waits behind a flood of offers.
   const outcomes = yield* Outcomes.make(leaseMs, yield* GroupCommit.make, nextPosition)
-  yield* keepLinesMoving(yield* GroupCommit.make)
+  const upkeep = yield* GroupCommit.make
+  yield* keepLinesMoving(upkeep)
+  yield* keepSuccessorsMoving(upkeep)
   const { claimsOf, controller } = yield* Claims.make(outcomes, leaseMs)
   yield* Scheduler.start(controller, operationsOfOffer)
   const take = yield* makeTake(claimsOf, outcomes, trials)

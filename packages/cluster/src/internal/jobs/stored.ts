@@ -38,7 +38,7 @@ export const openStates = ["pending", "queued"] as const
 /** The update that ends a job unfinished. It leaves the line of its key, which then goes on (`keys.ts`). */
 export const cancellationOf = (cause: string) => ({
   set: { state: "failed", cause },
-  unset: ["claim", "waits"],
+  unset: ["claim", "waits", "next"],
   rename: { key: "formerKey" },
   ...dueIn(0)
 })

@@ -8,7 +8,7 @@ import { hashOf } from "../storage/envelopes.ts"
 import { CurrentJob } from "../storage/currentWork.ts"
 import type { Offer } from "./offers.ts"
 
-export const needsMutation = (verb: "withdraw" | "replace", name: string) =>
+export const needsMutation = (verb: "withdraw" | "replace" | "debounce", name: string) =>
   Effect.die(
     new Error(
       `only a mutation can ${verb} a job of the queue ${name}; do that there, in a consumer, or in a block of transact`

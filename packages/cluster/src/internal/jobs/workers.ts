@@ -191,7 +191,7 @@ const commitWith =
     const info = { ...infoOf(id, job.attempts, job), error }
     // `ending` is the fence. It comes first, so that the program can withdraw or replace the failed job.
     const body = Effect.gen(function* () {
-      yield* Effect.orDie(writeAll(yield* DbWrite, [ending]))
+      yield* Effect.orDie(writeAll(yield* DbWrite, ending))
       const value = yield* Schema.decodeUnknownEffect(exactJson(definition.schema))(element)
       job.decoded.value = value
       yield* attemptOf(whoOf(definition), () => onFailed(value, info), id)

@@ -195,7 +195,13 @@ export class Jobs extends Collection.make(`${prefix}jobs`, {
     /** The name of its group. */
     group: optional(Schema.String),
     /** The id of the schedule that has added it, and its planned time. */
-    occurrence: optional(Schema.Struct({ schedule: Schema.String, at: Schema.Date }))
+    occurrence: optional(Schema.Struct({ schedule: Schema.String, at: Schema.Date })),
+    /** Of a debounced job: the latest time to which offers may postpone it. */
+    deadline: optional(Schema.Date),
+    /** The fields of the debounced job that follows this one, which was running at its offer (`jobs/debounce.ts`). */
+    next: optional(
+      Schema.Struct({ item: optional(Schema.String), deadline: optional(Schema.Date) })
+    )
   }),
   indexes: [{ name: "due", keys: ["state", "queue", "at", "position"] }]
 }) {}

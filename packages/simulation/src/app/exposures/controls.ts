@@ -52,7 +52,9 @@ export const controlOf = (
   if (name === "WorkflowEngine.deferredDone") return runs.get(second.executionId)
   const [, target = "", method = ""] = /^(.*)\.(\w+)$/s.exec(name) ?? []
   if (method === "offer")
-    return second?.ifExists === "replace" ? ofJob(state, target, second.id) : undefined
+    return second?.ifExists === "replace" || second?.debounce
+      ? ofJob(state, target, second.id)
+      : undefined
   if (method === "withdraw") return ofJob(state, target, first)
   if (/^((un)?schedule|(pause|resume)Schedule)$/.test(method))
     return ofSchedule(state, target, first)

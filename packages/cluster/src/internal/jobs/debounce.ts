@@ -1,0 +1,104 @@
+/**
+ * Merges the offers with one id (WF116). They share one document, so their runs cannot overlap.
+ *
+ *   waiting --offer--> waiting, until `wait` from now, but not past `deadline`
+ *   running --offer--> running, with the offer in `next` --outcome--> waiting, as `next` says
+ */
+import type { DbWrite } from "@distri/core/functions/DbWrite"
+import type { SingleOperation, UpdateDocument } from "@distri/store/command/Command"
+import * as Duration from "effect/Duration"
+import * as Effect from "effect/Effect"
+import * as Latch from "effect/Latch"
+import { type Job, Jobs, toJson } from "../storage/collections.ts"
+import type { Commit } from "../storage/groupCommit.ts"
+import { writeAll } from "../storage/inMutation.ts"
+import { followJobs } from "./changes.ts"
+import type { Offer } from "./offers.ts"
+import type { OfferOptions } from "./options.ts"
+import { freeId, readJob } from "./withdrawals.ts"
+
+const { collection } = Jobs
+/** A document holds two payloads during a run. */
+const payloadMaxBytes = 200 * 1024
+const carried = ["item", "idempotencyKey", "lane", "group"] as const
+
+export const waitsOf = ({ maxWait, wait }: NonNullable<OfferOptions["debounce"]>) => {
+  const waitMs = Math.max(0, Math.ceil(Duration.toMillis(wait)))
+  return { waitMs, maxWaitMs: Math.ceil(Duration.toMillis(maxWait ?? 10 * waitMs)) }
+}
+
+/** `addition` would add the offer as a plain job. */
+export const addDebounced = Effect.fnUntraced(function* (
+  write: DbWrite["Service"],
+  offer: Offer,
+  [addition, ...others]: ReadonlyArray<SingleOperation>
+) {
+  yield* toJson(`a debounced element of the queue ${offer.name}`, [offer.element], payloadMaxBytes)
+  const { maxWaitMs, waitMs } = waitsOf(offer.debounce!)
+  const add = addition as typeof UpdateDocument.Type
+  const stored = yield* readJob(add.id)
+  const isRunning = stored?.claim !== undefined && stored.isWithdrawn !== true
+  const hasYetToRun = !isRunning && stored?.state === "pending" && stored.attempts === 0
+  const deadline = (hasYetToRun ? stored.deadline : undefined) ?? stored?.next?.deadline
+  const path = (field: string) => (isRunning ? `next.${field}` : field)
+  const update = { _tag: "UpdateDocument", collection, id: add.id } as const
+  const currentDate = { [path("at")]: waitMs, ...(!deadline && { [path("deadline")]: maxWaitMs }) }
+  if (isRunning) {
+    const set = Object.fromEntries(
+      carried.flatMap((field) => (field in add.set! ? [[path(field), add.set![field]!]] : []))
+    )
+    yield* writeAll(write, [{ ...update, set, currentDate }])
+  } else {
+    yield* freeId(write, { ...offer, ifExists: "replace" })
+    yield* writeAll(write, [
+      { ...add, set: { ...add.set, ...(deadline && { deadline }) }, currentDate },
+      ...others
+    ])
+  }
+  if (deadline) yield* writeAll(write, [{ ...update, min: { [path("at")]: deadline } }])
+})
+
+/** Replaces a job whose attempt has ended by its `next`, if it has one. It is never refused. */
+export const succession = (_id: string): SingleOperation => ({
+  _tag: "UpdateDocuments",
+  collection,
+  // In `$and`, so that the search goes by id.
+  filter: { _id, $and: [{ "next.item": { $exists: true } }, { claim: null }] },
+  set: { state: "pending", attempts: 0 },
+  unset: ["receipts", "failedBlock", "cause", "waits"],
+  rename: Object.fromEntries(
+    [...carried, "at", "deadline"].map((field) => [`next.${field}`, field])
+  )
+})
+
+/** The writes that go with the outcome of `job`. */
+export const successionOf = ({ _id, deadline }: Job) =>
+  deadline === undefined ? [] : [succession(_id)]
+
+/** A worker of 0.5.0, or one whose job was not debounced, stores its outcome without the succession. Each runner adds that. */
+export const keepSuccessorsMoving = Effect.fnUntraced(function* (commit: Commit) {
+  const ids = new Set<string>()
+  const hasWork = Latch.makeUnsafe()
+  yield* followJobs({
+    onChange: ({ after, id }) => {
+      const job = after?.document as Job | undefined
+      if (job?.next?.item === undefined || job.state === "pending") return void ids.delete(id)
+      ids.add(id)
+      hasWork.openUnsafe()
+    },
+    onMissed: () => {}
+  })
+  const pass = Effect.suspend(() => {
+    if (ids.size === 0) return hasWork.close
+    const send = (id: string) => {
+      ids.delete(id)
+      const sending = commit({ checks: [], operations: [succession(id)], length: 0 })
+      return Effect.catch(sending, () => Effect.sync(() => ids.add(id)))
+    }
+    return Effect.as(Effect.forEach([...ids], send, { concurrency: 100 }), true)
+  })
+  yield* Effect.all([hasWork.await, pass, Effect.sleep(200)]).pipe(
+    Effect.forever,
+    Effect.forkScoped
+  )
+})
