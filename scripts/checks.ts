@@ -42,6 +42,10 @@ export const checksByTopic: Record<string, Record<string, Check>> = {
       "searches the limits and turns of queues for bugs, in the simulator",
       "packages/cluster/test/queueSimulation/main.ts"
     ],
+    schedules: [
+      "searches schedules and debouncing for bugs, in the simulator",
+      "packages/cluster/test/scheduleSimulation/main.ts"
+    ],
     workflows: [
       "searches the workflow engine for bugs, in the simulator",
       "packages/cluster/test/simulation/main.ts"

@@ -366,3 +366,19 @@ it.live("[CM2] names the cure for typos, and for clouds that cannot answer", () 
     assert.include((yield* Effect.flip(explained)).message, "upgrade one that is a runner")
   })
 )
+
+it.live("[WF114] queues schedules lists and steers schedules", () =>
+  Effect.gen(function* () {
+    const schedule = { queue: "sms", id: "daily", payload: "1", isPaused: true, skipped: 2 }
+    const { succeed } = yield* start([], {
+      "distri/ListSchedules": () =>
+        Effect.succeed({ schedules: [{ ...schedule, cron: "0 6 * * *", zone: "UTC" }], total: 1 }),
+      "distri/SteerSchedule": ({ action }) => Effect.succeed(action !== "pause")
+    })
+    const outputOf = (line: string) =>
+      Effect.map(succeed(`queues schedules ${line}`), ({ stderr, stdout }) => stdout + stderr)
+    assert.match(yield* outputOf("list sms"), /daily +0 6 \* \* \* \(UTC\) +paused +- +2/)
+    assert.include(yield* outputOf("pause sms daily"), "is already paused")
+    assert.include(yield* outputOf("delete sms daily"), "deleted the schedule daily of sms")
+  })
+)

@@ -132,3 +132,32 @@ simulated("[FL5] a cron run that waits for room does not delay a stop, and runs 
     yield* run(eventually(written, (texts) => texts.join() === "later"))
   })
 )
+
+simulated("[WF111] in a full database, occurrences wait, and one line a minute says so", () =>
+  Effect.gen(function* () {
+    const { deploy, logs, run } = yield* makeCloud({ maxBytes: 100_000 })
+    const notes = (yield* run(Client)).collection(Notes)
+    const times: Array<number> = []
+    const options = { every: "5 seconds", overlap: "allow", catchUp: "all" } as const
+    const setUp = Once.consume((id) =>
+      transact(() => Effect.ignore(Twice.schedule(id, "", options)))
+    )
+    const tick = Twice.consume((_, { occurrence }) =>
+      Effect.sync(() => times.push(occurrence!.at.getTime()))
+    )
+    yield* deploy(Layer.merge(setUp, tick) as never)
+    yield* run(Once.offer("a"))
+    yield* eventually(Effect.void, () => times.length > 0)
+    yield* Effect.andThen(notes.add(ballast), Effect.sleep("50 seconds"))
+    assert.lengthOf(times, 1)
+    assert.lengthOf(
+      logs.filter((line) => line.startsWith("schedules")),
+      1
+    )
+    yield* Effect.andThen(notes.delete("ballast"), Effect.sleep("3 seconds"))
+    assert.deepEqual(
+      times.slice(0, 11).map((ms) => (ms - times[0]!) / 5000),
+      [0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10]
+    )
+  })
+)

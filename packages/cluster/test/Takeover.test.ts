@@ -5,6 +5,8 @@ import { assert, it } from "@effect/vitest"
 import { Clock, Effect, Layer, References } from "effect"
 import { RpcGroup } from "effect/rpc"
 import { ClusterDistri } from "../src/index.ts"
+import { epochMs } from "../../simulation/src/kernel/simClock.ts"
+import { dateOf } from "../src/internal/storage/envelopes.ts"
 import { Mails } from "./jobs.ts"
 
 const [node, at] = ["n1", 8000]
@@ -19,7 +21,12 @@ const crash = {
 } as const
 
 /** The first node runs a job that never ends. Returns the simulated time from the fault to its second attempt. */
-const takeoverMs = Effect.fnUntraced(function* (fault: Sim.Fault, nodes = 3, quickTakeover = true) {
+const takeoverMs = Effect.fnUntraced(function* (
+  fault: Sim.Fault,
+  nodes = 3,
+  quickTakeover: boolean | "always" = true,
+  ageMs?: number
+) {
   const starts: Array<number> = []
   let zeroMs = 0
   const worker = Mails.consume(
@@ -40,7 +47,11 @@ const takeoverMs = Effect.fnUntraced(function* (fault: Sim.Fault, nodes = 3, qui
       worker.pipe(
         Layer.provide(
           Layer.effectDiscard(
-            name === node ? Effect.asVoid(Mails.offer("", { id: "1" })) : awaitFirst
+            name === node
+              ? Effect.asVoid(
+                  Mails.offer("", { id: "1", ...(ageMs && { at: dateOf(epochMs + at - ageMs) }) })
+                )
+              : awaitFirst
           )
         ),
         Layer.provide(ClusterDistri.layer({ sharding: { shardsPerGroup: 3 } })),
@@ -56,7 +67,7 @@ const takeoverMs = Effect.fnUntraced(function* (fault: Sim.Fault, nodes = 3, qui
       })
   })
   assert.isEmpty(violations)
-  assert.isBelow(starts[0]!, at - 1000)
+  assert.isBelow(starts[0]!, at - (ageMs === undefined ? 1000 : 0))
   return (starts[1] ?? Infinity) - at
 })
 
@@ -74,5 +85,12 @@ it.effect("[WF91] a node that restarts takes its job back, unless quickTakeover 
   Effect.gen(function* () {
     assert.isBelow(yield* takeoverMs({ ...crash, downMs: 10 }, 1), 2000)
     assert.isAbove(yield* takeoverMs({ ...crash, downMs: 10 }, 1, false), 6000)
+  })
+)
+
+it.effect("[WF91] a young job moves at once only if quickTakeover is always", () =>
+  Effect.gen(function* () {
+    assert.isBelow(yield* takeoverMs(crash, 3, "always", 300), 2000)
+    assert.isAbove(yield* takeoverMs(crash, 3, true, 300), 6000)
   })
 )

@@ -59,6 +59,10 @@ long(it.live)(
         await shows(".flow", `The group ${markup} is paused.`)
         await press("Resume group", ".flow")
         await shows("[role=status]", "Resumed the group")
+        await shows(".schedules", "every 5 s")
+        await press("s1")
+        await press("Resume", ".schedules")
+        await shows("[role=status]", "Resumed the schedule s1.")
 
         await press(`Add to Cart/${markup}`)
         await press("Retry", ".held")
@@ -69,6 +73,7 @@ long(it.live)(
           { queue, id: "j2", action: "retry" },
           { queue, action: "pause" },
           { queue, action: "resume", group: markup },
+          { queue, id: "s1", action: "resume" },
           { id: "m0", action: "retry" }
         ])
         assert.strictEqual(await page.locator("img").count(), 0)
@@ -90,7 +95,7 @@ long(test)(
     for (const name of ["ListRuns", "DescribeRun", "ListJobs"])
       assert.match(yield* send(readOnly, `GET distri/${name}`), /^401/)
     assert.match(yield* send(readOnly, "GET distri/ListRuns", login), /^200.*"r1"/)
-    for (const name of ["SteerRun", "SteerMessage", "SteerJobs", "SteerQueue"])
+    for (const name of ["SteerRun", "SteerMessage", "SteerJobs", "SteerQueue", "SteerSchedule"])
       assert.match(yield* send(readOnly, `POST distri/${name}`, login), /^403.*allowCalls/)
 
     const url = yield* startDashboard(client, { allowCalls: true })

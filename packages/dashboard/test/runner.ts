@@ -30,6 +30,7 @@ export const summaryOf = ({
       name: `mails ${markup}`,
       jobs: { ...noJobs, ...jobs },
       ...(retrying > 0 && { retrying }),
+      hasSchedules: true,
       pausedGroups: { names: [markup], count: 1 }
     }
   ],
@@ -108,6 +109,14 @@ export const startRunner = Effect.fnUntraced(function* (overrides?: Partial<Hand
         : record(payload),
     "distri/SteerMessage": record,
     "distri/SteerJobs": (payload) => Effect.as(record(payload), 1),
+    "distri/ListSchedules": ({ queue }) =>
+      Effect.succeed({
+        schedules: [
+          { queue, id: "s1", payload: markup, everyMs: 5000, isPaused: true, skipped: 0 }
+        ],
+        total: 1
+      }),
+    "distri/SteerSchedule": (payload) => Effect.as(record(payload), true),
     "distri/SteerQueue": (payload) => Effect.as(record(payload), true),
     ...overrides
   }

@@ -23,6 +23,10 @@ class Found extends Mutation.make("Found", { user: Me, success: Text }) {}
 class Withdraw extends Mutation.make("Withdraw", ofOrg) {}
 class Replace extends Mutation.make("Replace", ofOrg) {}
 class PauseGroup extends Mutation.make("PauseGroup", ofOrg) {}
+class Debounce extends Mutation.make("Debounce", ofOrg) {}
+class Reschedule extends Mutation.make("Reschedule", ofOrg) {}
+class Unschedule extends Mutation.make("Unschedule", ofOrg) {}
+class PauseSchedule extends Mutation.make("PauseSchedule", ofOrg) {}
 class PauseAll extends Mutation.make("PauseAll", ofOrg) {}
 class Refused extends Mutation.make("Refused", { ...ofOrg, error: Text }) {}
 class Approve extends Service.make("Approve", ofOrg) {}
@@ -40,10 +44,26 @@ const orgsOf = ({ id }: { readonly id: string }) =>
 const ownSeats = (me: { readonly id: string }) => Effect.map(orgsOf(me), (orgId) => ({ orgId }))
 const ownOrgs = (me: { readonly id: string }) => Effect.map(orgsOf(me), (_id) => ({ _id }))
 const later = (id: string) => ({ id, delay: "300 days" }) as const
+// The id names no document, so only the stored payload tells whose schedule it is.
+const schedule = (orgId: string, every: number) =>
+  Effect.orDie(Reports.schedule(`of-${orgId}`, { orgId }, { every }))
 
 const app = App.make({
   name: "reports",
-  api: [Found, Withdraw, Replace, PauseGroup, PauseAll, Refused, Approve, Cancel],
+  api: [
+    Found,
+    Withdraw,
+    Replace,
+    Debounce,
+    Reschedule,
+    Unschedule,
+    PauseSchedule,
+    PauseGroup,
+    PauseAll,
+    Refused,
+    Approve,
+    Cancel
+  ],
   collections: [Seats, Orgs],
   accounts: BetterAuth.make(Me, { emailAndPassword: { enabled: true }, secret: "s".repeat(40) }),
   handlers: [
@@ -53,6 +73,7 @@ const app = App.make({
       const [{ id: userId }, orgId] = [yield* Me, yield* Effect.orDie(asSystem(db(Orgs).add({})))]
       yield* Effect.orDie(asSystem(db(Seats).add({ orgId, userId, role: "owner" })))
       yield* Reports.offer({ orgId }, later(orgId))
+      yield* schedule(orgId, 5000)
       yield* ClusterDistri.start(Onboard, { orgId })
       return orgId
     }),
@@ -60,6 +81,12 @@ const app = App.make({
     Replace.toLayer(({ orgId }) =>
       Effect.asVoid(Reports.offer({ orgId }, { ...later(orgId), ifExists: "replace" }))
     ),
+    Debounce.toLayer(({ orgId }) =>
+      Effect.asVoid(Reports.offer({ orgId }, { id: orgId, debounce: { wait: 100 } }))
+    ),
+    Reschedule.toLayer(({ orgId }) => Effect.asVoid(schedule(orgId, 9000))),
+    Unschedule.toLayer(({ orgId }) => Effect.asVoid(Reports.unschedule(`of-${orgId}`))),
+    PauseSchedule.toLayer(({ orgId }) => Effect.asVoid(Reports.pauseSchedule(`of-${orgId}`))),
     PauseGroup.toLayer(({ orgId }) => Effect.asVoid(Reports.pauseGroup(orgId))),
     PauseAll.toLayer(() => Effect.asVoid(Reports.pause())),
     Refused.toLayer(({ orgId }) => Effect.andThen(Reports.withdraw(orgId), Effect.fail("no"))),
@@ -86,6 +113,10 @@ const [ada, bob] = [{ $user: "ada" }, { $user: "bob" }]
 it.live.each([
   ["Withdraw", [], ["Withdraw controls reports"]],
   ["Replace", [], ["Replace controls reports"]],
+  ["Debounce", [], ["Debounce controls reports"]],
+  ["Reschedule", [], ["Reschedule controls reports"]],
+  ["Unschedule", [], ["Unschedule controls reports"]],
+  ["PauseSchedule", [], ["PauseSchedule controls reports"]],
   ["PauseGroup", [], ["PauseGroup controls reports"]],
   ["PauseAll", ["PauseAll controls reports"], ["PauseAll controls reports"]],
   ["Refused", [], []],

@@ -9,6 +9,7 @@
 import { keepBugs } from "./keepBugs.ts"
 import { bug } from "./patch.ts"
 import { queueBugs } from "./queueBugs.ts"
+import { scheduleBugs } from "./scheduleBugs.ts"
 import { storeBugs } from "./storeBugs.ts"
 
 /** In the consensus core. */
@@ -457,6 +458,7 @@ export const bugs = {
   ...sharingBugs,
   ...pageBugs,
   ...queueBugs,
+  ...scheduleBugs,
   ...keepBugs,
   ...workflowBugs,
   ...storeBugs

@@ -4,6 +4,7 @@
  */
 import { Database } from "@distri/core/database/node/Database"
 import type { Found } from "@distri/core/database/protocol/Documents"
+import { rawOf } from "@distri/core/unstable/database/node/RawDatabase"
 import type { Change } from "@distri/store/watch/Change"
 import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"
@@ -31,7 +32,8 @@ const deleteOrphans = Effect.fnUntraced(function* (
   ownerCollection: string,
   ids: ReadonlyArray<string>
 ) {
-  const { documents, getAll } = database
+  // The owner may be in a collection with rules.
+  const { documents, getAll } = rawOf(database)
   const isDropped = !exists(database, ownerCollection)
   const owners = isDropped ? [] : yield* getAll(ownerCollection, ids, fromLocalReplica)
   const $in = ids.filter((_, at) => !owners[at])
@@ -63,14 +65,15 @@ const deleteOrphans = Effect.fnUntraced(function* (
             hash: 0
           }
         ]
-    yield* documents.execute({ _tag: "Batch", operations: [deletion, withdrawalOf(page)], reads })
+    yield* documents.execute({ _tag: "Batch", operations: [deletion], reads })
+    if (page.some(({ lastAt }) => lastAt)) yield* documents.execute(withdrawalOf(page))
     orphans.push(..._id.$in)
     hasMore = next !== undefined
   }
   return orphans
 })
 
-export const make = Effect.gen(function* () {
+export const make = Effect.fnUntraced(function* (report: (error: Error) => Effect.Effect<void>) {
   const database = yield* Database
   /** The collection of schedules, and those of their owners. */
   const followed: Array<string> = [collection]
@@ -115,7 +118,7 @@ export const make = Effect.gen(function* () {
     yield* check(deleted.slice(0, count))
     deleted.splice(0, count)
   }).pipe(
-    Effect.catch(() => Effect.delay(hasWork.open, "1 second")),
+    Effect.catch((error) => Effect.andThen(report(error), Effect.delay(hasWork.open, "1 second"))),
     Effect.forever,
     Effect.forkScoped
   )

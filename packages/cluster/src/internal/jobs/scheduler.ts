@@ -106,6 +106,7 @@ const fire = Effect.fnUntraced(function* (
         element: elementOf(document),
         isCustomId: true,
         laneFields,
+        at: plannedAt,
         occurrence
       }
       operations.push(...(yield* operationsOfOffer(offer)))
@@ -163,7 +164,7 @@ export const start = Effect.fnUntraced(function* (
   const parts = { database, commit: yield* GroupCommit.make, operationsOfOffer }
   const { clock } = view
   const changed = Latch.makeUnsafe()
-  const owners = yield* Owners.make
+  const owners = yield* Owners.make((error) => report(database, error))
   /** A schedule that is due before this time opens `changed`. */
   let sleepsUntilMs = Infinity
   /** The most schedules in one pass. It grows while this runner wins, and is 0 while it stands by. */

@@ -55,7 +55,7 @@ const workFields = {
    * long as that run can be replayed.
    */
   run: optional(Schema.NullOr(Schema.String)),
-  /** How many counted deliveries have ended without an outcome (`pure/Poison.ts`). */
+  /** How many counted deliveries have ended without an outcome (`leases/pure/Poison.ts`). */
   deliveries: optional(Schema.Number),
   /** How many of these it had alone. */
   strikes: optional(Schema.Number),
@@ -160,7 +160,7 @@ export class Jobs extends Collection.make(`${prefix}jobs`, {
     queue: Schema.String,
     /** `{ id, element }` as JSON. */
     item: Schema.String,
-    /** Only a job with a key is ever `queued`: it is not the head of its line (`jobKeys.ts`). */
+    /** Only a job with a key is ever `queued`: it is not the head of its line (`jobs/keys.ts`). */
     state: Schema.Literals(["queued", "pending", "completed", "failed"]),
     attempts: Schema.Number,
     /** When a pending job can be taken; otherwise when the job ended. */
@@ -169,7 +169,7 @@ export class Jobs extends Collection.make(`${prefix}jobs`, {
     position: Schema.Number,
     /** Identifies the latest attempt, until its outcome is stored. */
     claim: optional(Schema.String),
-    /** The process that has `claim`, if that is still the job's (`takeover.ts`). */
+    /** The process that has `claim`, if that is still the job's (`jobs/takeover.ts`). */
     worker: optional(Schema.Struct({ claim: Schema.String, process: Schema.String })),
     /** Distinguishes the offers that reuse an id. Without it, the id is the idempotency key. */
     idempotencyKey: optional(Schema.String),
@@ -190,7 +190,7 @@ export class Jobs extends Collection.make(`${prefix}jobs`, {
     formerKey: optional(Schema.String),
     /** Of a job with a key: the log time of its offer. With `position`, it orders the line. */
     offeredAt: optional(Schema.Date),
-    /** Its priority and the hash of its group, if its queue has flow control (`pure/Lanes.ts`). */
+    /** Its priority and the hash of its group, if its queue has flow control (`jobs/pure/Lanes.ts`). */
     lane: optional(Schema.String),
     /** The name of its group. */
     group: optional(Schema.String),

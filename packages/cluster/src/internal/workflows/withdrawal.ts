@@ -51,7 +51,7 @@ export const holdBack = (_id: string) =>
     return true
   })
 
-/** A job that a worker has may finish its attempt. It gets no other (`jobClaims.ts`). */
+/** A job that a worker has may finish its attempt. It gets no other (`jobs/outcomes.ts`). */
 const withdrawalOf = (run: string, ids: ReadonlyArray<string>): ReadonlyArray<SingleOperation> => {
   const { collection } = Jobs
   // In `$and`, so that the search goes by id. Another run may have offered a job with this id first.
