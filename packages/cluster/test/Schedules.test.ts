@@ -183,11 +183,12 @@ simulated(
     })
 )
 
+const schedule = (id: string) =>
+  Ticks.schedule(id, id, { every: "300 days", owner: { collection: Customers, id } })
+
 simulated("[WF113] a schedule ends with its owner, unless that is added again", () =>
   Effect.gen(function* () {
     const { ids, log, mutate } = yield* startTicks()
-    const schedule = (id: string) =>
-      Ticks.schedule(id, id, { every: "300 days", owner: { collection: Customers, id } })
     const add = (_id: string) =>
       Effect.andThen(db(Customers).add({ _id, email: "" }), schedule(_id))
     yield* Effect.flip(mutate(schedule("a")))

@@ -93,7 +93,7 @@ export const keepSuccessorsMoving = Effect.fnUntraced(function* (commit: Commit)
     const send = (id: string) => {
       ids.delete(id)
       const sending = commit({ checks: [], operations: [succession(id)], length: 0 })
-      return Effect.catch(sending, () => Effect.sync(() => ids.add(id)))
+      return sending.pipe(Effect.catch(() => Effect.sync(() => ids.add(id))))
     }
     return Effect.as(Effect.forEach([...ids], send, { concurrency: 100 }), true)
   })

@@ -99,15 +99,7 @@ const allQueues = Effect.fnUntraced(function* (
   return names
 })
 
-export const make = Effect.fnUntraced(function* (parts: Parts) {
-  const { controller, queueNames, queueSchemas } = parts
-  const schedules = yield* Schedules.make(parts)
-  const findQueue = Effect.fnUntraced(function* (name: string) {
-    const names = yield* allQueues(parts, yield* schedules.queues)
-    const queue = [hashOf(name), name.slice(1)].find((each) => names.has(each))
-    return queue ?? (yield* notFound(`queue ${JSON.stringify(name)}`, [...names.values()]))
-  })
-
+const makeSummarize = Effect.fnUntraced(function* (controller: Controller) {
   const countsOf = yield* makeCounts()
   const countsWithCauseOf = yield* makeCounts("cause")
   const lacksRoom = Effect.fnUntraced(function* (queue: string) {
@@ -135,7 +127,19 @@ export const make = Effect.fnUntraced(function* (parts: Parts) {
       ...Flow.summarize(controller, queue, name)
     }
   })
+  return { lacksRoom, summarize }
+})
 
+export const make = Effect.fnUntraced(function* (parts: Parts) {
+  const { controller, queueNames, queueSchemas } = parts
+  const schedules = yield* Schedules.make(parts)
+  const findQueue = Effect.fnUntraced(function* (name: string) {
+    const names = yield* allQueues(parts, yield* schedules.queues)
+    const queue = [hashOf(name), name.slice(1)].find((each) => names.has(each))
+    return queue ?? (yield* notFound(`queue ${JSON.stringify(name)}`, [...names.values()]))
+  })
+
+  const { lacksRoom, summarize } = yield* makeSummarize(controller)
   const { readPage, readPending } = yield* makePages
   return {
     summaries: Effect.gen(function* () {
