@@ -2,7 +2,6 @@ import { assert, it } from "@effect/vitest"
 import { Client } from "distri"
 import { TestCloud } from "distri/simulation"
 import { Array, Effect } from "effect"
-import { TestClock } from "effect/testing"
 import { app, batches, Edit, PlanReport, Teams } from "./schedules.ts"
 
 it.effect("a caller can show why a schedule is invalid", () =>
@@ -22,8 +21,7 @@ it.effect("120 jobs go out in three batches", () =>
   Effect.gen(function* () {
     const pageIds = Array.makeBy(120, (at) => `page-${at}`)
     yield* (yield* Client).call(Edit, pageIds)
-    for (let step = 0; step < 200 && batches.flat().length < 120; step++)
-      yield* TestClock.adjust(100)
+    for (let step = 0; step < 200 && batches.flat().length < 120; step++) yield* Effect.sleep(100)
     assert.sameMembers(batches.flat(), pageIds)
     assert.deepEqual(
       batches.map(({ length }) => length),

@@ -29,7 +29,7 @@ it.live("[CM1] every command has --json, an example, completions and a line in t
         yield* offline.text(`${path} --help`),
         new RegExp(`--json[^]*EXAMPLES[^]*distri ${path}`)
       )
-      assert.include(completions, `_distri_${path.replace(" ", "_")}`)
+      assert.include(completions, `_distri_${path.replaceAll(" ", "_")}`)
       assert.include(docs, `\`${path}`)
     }
     assert.match(
