@@ -67,7 +67,7 @@ export const make = <Body extends AnyBody>(
     )
   checkOptions(options)
   const zone = parseZone(name, options?.zone)
-  const cron = withoutPause(parseExpression(name, expression, zone), zone)
+  const cron = withoutPause(parseExpression(name, expression, zone))
   const who = `the cron job ${name}`
   const attempt = ClusterCron.CurrentScheduledTime.use((at) =>
     attemptOf(who, () => handler(DateTime.setZone(at, zone)))

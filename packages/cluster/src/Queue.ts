@@ -327,9 +327,17 @@ const delay: Options.Rule = (value) => {
   )
 }
 
-const at: Options.Rule = (value) =>
-  (Predicate.isDate(value) ? !Number.isNaN(value.getTime()) : DateTime.isDateTime(value)) ||
-  "a valid Date or a DateTime"
+/** A later time is a mistake, such as milliseconds that were taken for seconds. */
+const atMaxMs = Date.UTC(3000, 0)
+
+const at: Options.Rule = (value) => {
+  const ms = DateTime.isDateTime(value)
+    ? value.epochMilliseconds
+    : Predicate.isDate(value)
+      ? value.getTime()
+      : NaN
+  return ms < atMaxMs || "a valid Date or a DateTime, before the year 3000"
+}
 
 const checkDebounce = Options.checker<NonNullable<OfferOptions["debounce"]>>(
   "debounce of an offer",

@@ -146,6 +146,7 @@ it.effect.each([
   ["30 2 * * *", "Europe/Berlin", "10-24T12:00", "10-25T00:30 10-26T01:30"],
   ["15 * * * *", "Europe/Berlin", "03-29T00:00", "03-29T00:15 03-29T01:15 03-29T02:15"],
   ["15 * * * *", "Europe/Berlin", "10-25T00:00", "10-25T00:15 10-25T01:15 10-25T02:15"],
+  ["15 0-23 * * 0", "Europe/Berlin", "10-25T00:00", "10-25T00:15 10-25T01:15 10-25T02:15"],
   ["15 * * * *", "Australia/Adelaide", "04-04T15:00", "04-04T15:45 04-04T16:45 04-04T17:45"]
 ] as const)("[WF39] when the clocks change: %s", ([expression, zone, from, expected]) =>
   Effect.gen(function* () {

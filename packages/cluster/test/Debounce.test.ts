@@ -1,3 +1,4 @@
+import { Database } from "@distri/core"
 import { assert } from "@effect/vitest"
 import { Clock, DateTime, Effect, Schedule, Schema } from "effect"
 import { simulated } from "../../harness/simulated.ts"
@@ -79,7 +80,8 @@ simulated.each([
     debounced,
     { onFailed: () => Effect.void }
   ],
-  ["was not debounced", Effect.void, { id: "doc" }, {}]
+  ["was not debounced", Effect.void, { id: "doc" }, {}],
+  ["was not debounced, and fails", Effect.fail("no"), { id: "doc" }, {}]
 ] as const)(
   "[WF116] offers during a run that %s cause one more run, after it",
   ([, ending, first, options]) =>
@@ -103,11 +105,41 @@ simulated.each([
     })
 )
 
+simulated(
+  "[WF116] offers that never pause hold up neither their job, nor others of a queue with limits",
+  () =>
+    Effect.gen(function* () {
+      const Limited = Queue.make("limited", Schema.Int, { limits: { running: 4 } })
+      const runs: Array<number> = []
+      const { mutate, onNode } = yield* start(
+        () => Effect.void,
+        Limited.consume((value) => Effect.sync(() => void runs.push(value)))
+      )
+      let offers = 0
+      const offer = Effect.suspend(() =>
+        mutate(Limited.offer(++offers, { id: "all", debounce: { wait: 100, maxWait: 100 } }))
+      )
+      yield* offer
+      // An offer overtakes each claim, as it does if the worker is far from the leader.
+      const { documents } = yield* onNode(Database.use(Effect.succeed))
+      const { execute } = documents
+      const overtaken: typeof execute = (command, options) =>
+        JSON.stringify(command).includes('"claimer"')
+          ? Effect.andThen(Effect.orDie(offer), execute(command, options))
+          : execute(command, options)
+      Object.assign(documents, { execute: overtaken })
+      yield* mutate(Limited.offer(0, { delay: 150 }))
+      yield* Effect.sleep("1 second")
+      assert.deepEqual(runs.slice(0, 2), [2, 0])
+    })
+)
+
 simulated("[WF115] [WF116] options that contradict each other are refused", () =>
   Effect.gen(function* () {
     const { onNode } = yield* startSaves()
     const cases = [
       [{ at: "tomorrow" }, /a valid Date/],
+      [{ at: DateTime.makeUnsafe(1.8e15) }, /before the year 3000/],
       [{ at: DateTime.makeUnsafe(0), delay: 1 }, /at or delay/],
       [{ debounce: { wait: 1 } }, /needs the option id/],
       [{ id: "a", debounce: "5 seconds" }, /wait: "5 seconds"/],

@@ -17,7 +17,7 @@ export const scheduleBugs = {
     [
       `${jobs}/scheduler.ts`,
       "operationsOfOffer(offer)",
-      'operationsOfOffer(document.overlap === "allow" ? { ...offer, id: id + nowMs } : offer)'
+      'operationsOfOffer(document.overlap === "allow" ? { ...offer, id: offer.id + Number(offer.at) } : offer)'
     ]
   ),
   /** An upsert computes the next time anew, although an occurrence is due. */
@@ -27,7 +27,7 @@ export const scheduleBugs = {
     "false ? stored.at"
   ]),
   /** An hourly schedule pauses in the hour that is repeated in autumn. */
-  repeatedHourLeftOut: bug("WF112", [`${jobs}/timing.ts`, "return isHourly &&", "return false &&"]),
+  repeatedHourLeftOut: bug("WF112", [`${jobs}/timing.ts`, "cron.hours.size % 24 === 0", "false"]),
   /** An offer during a run is forgotten. */
   successorDropped: bug("WF116", [
     `${jobs}/debounce.ts`,

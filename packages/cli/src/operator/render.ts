@@ -279,6 +279,7 @@ export const scheduleColumns = (
   NEXT: ({ nextAt }) => (nextAt ? relativeTime(nextAt, nowMs) : "paused"),
   LAST: ({ lastAt }) => (lastAt ? relativeTime(lastAt, nowMs) : "-"),
   ...columnIfAny("SKIPPED", all, ({ skipped }) => skipped || undefined),
+  ...columnIfAny("PAUSED BECAUSE", all, ({ pausedBecause }) => pausedBecause),
   PAYLOAD: payloadCell
 })
 

@@ -46,11 +46,15 @@ export class SchedulesPanel implements Panel {
   }
 
   #scheduleView(id: string) {
-    const { group, isPaused, lastAt, payload, queue } = this.#listing.page!.schedules.find(
-      (each) => each.id === id
-    )!
+    const { group, isPaused, lastAt, pausedBecause, payload, queue } =
+      this.#listing.page!.schedules.find((each) => each.id === id)!
     return [
-      fields({ Payload: payload, Group: group, "Latest job": lastAt && dateTime(lastAt) }),
+      fields({
+        Payload: payload,
+        Group: group,
+        "Latest job": lastAt && dateTime(lastAt),
+        "Paused because": pausedBecause
+      }),
       this.#actions.buttons(
         `the schedule ${id}`,
         [isPaused ? "resume" : "pause", "delete"],

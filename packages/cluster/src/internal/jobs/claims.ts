@@ -7,16 +7,14 @@
  *
  * A worker looks for a pause after its claim has committed, so no claim that follows a pause starts a job (WF99).
  */
-import { CloudNode } from "@distri/core/cloud/CloudNode"
-import { NodeRequests } from "@distri/core/cloud/NodeRequests"
-import { Database } from "@distri/core/database/node/Database"
+import type { Database } from "@distri/core/database/node/Database"
 import type { ReadError, WriteError } from "@distri/core/database/protocol/DatabaseError"
 import type { Found } from "@distri/core/database/protocol/Documents"
 import type { SingleOperation } from "@distri/store/command/Command"
 import type { Fields } from "@distri/store/value/Value"
 import type { Change } from "@distri/store/watch/Change"
 import * as Clock from "effect/Clock"
-import { SecureRandom } from "effect/crypto/SecureRandom"
+import type { SecureRandom } from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import {
@@ -25,14 +23,12 @@ import {
   hasIndex,
   type Job,
   jobIndexes,
-  Jobs,
-  retryTransient
+  Jobs
 } from "../storage/collections.ts"
 import { dateOf } from "../storage/envelopes.ts"
-import { follow } from "./changes.ts"
 import type { Consumer } from "./consumer.ts"
-import { type Control, Controls } from "./controls.ts"
-import * as ControlsView from "./controlsView.ts"
+import type { Control } from "./controls.ts"
+import type * as ControlsView from "./controlsView.ts"
 import type { Held } from "./leases.ts"
 import { Ledger } from "./ledger.ts"
 import type { Outcomes } from "./outcomes.ts"
@@ -249,17 +245,20 @@ export class QueueClaims {
     ) {
       const { controller, newClaim, self } = this.node
       const [jobs, claim] = [planned.slice(0, count), yield* newClaim]
-      const updates = jobs.map(({ document: { _id: id }, rev: ifRev }): SingleOperation => {
-        return { _tag: "UpdateDocument", collection, id, ifRev, ...this.leaseOf(claim) }
+      const updates = jobs.map((job): SingleOperation => {
+        const id = job.document._id
+        return { _tag: "UpdateDocument", collection, id, ...fenceOf(job), ...this.leaseOf(claim) }
       })
       const turns = Planner.turnsAfter(jobs, last.document.turns ?? [])
       const fields = { turns, claimer: self, leavesWork: jobs.length < planned.length }
       const entry = yield* ledger.commit(last, jobs, fields, updates)
       if (entry === undefined)
         return yield* Effect.as(Upkeep.reserve(controller, this.queue, self), [])
-      return jobs.map(({ document }) =>
-        ledger.attach(this.hold(document, claim, entry.version, entry.sentMs), entry)
-      )
+      return jobs.map(({ document }) => {
+        const before = entry.found.find((each) => each.document._id === document._id)?.document
+        const held = this.hold((before ?? document) as Job, claim, entry.version, entry.sentMs)
+        return ledger.attach(held, entry)
+      })
     }
   )
 
@@ -278,7 +277,7 @@ export class QueueClaims {
         yield* Clock.currentTimeMillis
       ]
       const waitMs = dueMs <= logMs ? 0 : Math.max(pauseMs, dueMs - nowMs)
-      this.sleepsUntilMs = waitMs > 0 ? dueMs : 0
+      this.sleepsUntilMs = waitMs > 0 ? dueMs : Infinity
       if (waitMs > 0) return waitFor(waitMs)
       const at = { $lte: dateOf(Math.max(logMs, nowMs)) }
       if (backlog > 0) ({ found } = yield* this.read({ ...filter, at }, backlog))
@@ -338,57 +337,14 @@ export class QueueClaims {
 
 const unbounded = { concurrency: "unbounded" } as const
 
+/** Offers may rewrite an overdue debounced job faster than a claim commits, so its claim takes whatever payload it finds. */
+const fenceOf = ({ document: { at, deadline }, lane, rev }: Planned) =>
+  deadline === undefined
+    ? { ifRev: rev }
+    : ({ if: { state: "pending", claim: null, at, lane }, returning: "before" } as const)
+
 const idsOf = (found: ReadonlyArray<Found>) => found.map(({ document }) => (document as Job)._id)
 
-const createIndexes = Effect.fnUntraced(function* (database: Database["Service"]) {
+export const createIndexes = Effect.fnUntraced(function* (database: Database["Service"]) {
   for (const index of [jobIndexes.lanes, jobIndexes.claims]) yield* createIndex(database, index)
-})
-
-export const make = Effect.fnUntraced(function* ({ hold }: Outcomes, leaseMs: number) {
-  const [database, { node: self }] = [yield* Database, yield* CloudNode]
-  const controller = yield* ControlsView.make
-  const process = (yield* NodeRequests).processes?.self
-  const node = {
-    process,
-    controller,
-    database,
-    hold,
-    leaseMs,
-    self,
-    newClaim: (yield* SecureRandom).ulid
-  }
-  const [byQueue, byName] = [new Map<string, QueueClaims>(), new Map<string, QueueClaims>()]
-
-  controller.view.listeners.add((name, stopped) => {
-    for (const claims of name === undefined ? byName.values() : [byName.get(name)])
-      claims?.onControlChange(stopped)
-  })
-  // The offering node may be the only one that runs. A consumer that starts later finds the lanes by the indexes.
-  const hasSeenLane = Latch.makeUnsafe()
-  yield* Effect.andThen(hasSeenLane.await, retryTransient(createIndexes(database))).pipe(
-    Effect.ignore,
-    Effect.forkScoped
-  )
-  // One follower for both collections, so that no plan sees a claim's document without its jobs.
-  yield* follow([collection, Controls.collection], {
-    onVersion: controller.follower.onVersion,
-    onChange: (change) => {
-      if (change.collection !== collection) return controller.follower.onChange(change)
-      const job = (change.after ?? change.before)!.document as Job
-      if (job.lane !== undefined) hasSeenLane.openUnsafe()
-      byQueue.get(job.queue)?.onJobChange(change, job)
-    },
-    onMissed: () => {
-      for (const claims of byQueue.values()) claims.onMissed()
-      controller.follower.onMissed()
-    }
-  })
-
-  const claimsOf = (name: string, queue: string): QueueClaims => {
-    const claims = new QueueClaims(node, name, queue)
-    byQueue.set(queue, claims)
-    byName.set(name, claims)
-    return claims
-  }
-  return { controller, claimsOf }
 })

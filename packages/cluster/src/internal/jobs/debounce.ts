@@ -47,7 +47,8 @@ export const addDebounced = Effect.fnUntraced(function* (
     const set = Object.fromEntries(
       carried.flatMap((field) => (field in add.set! ? [[path(field), add.set![field]!]] : []))
     )
-    yield* writeAll(write, [{ ...update, set, currentDate }])
+    const unset = carried.filter((field) => !(field in add.set!)).map(path)
+    yield* writeAll(write, [{ ...update, set, unset, currentDate }])
   } else {
     yield* freeId(write, { ...offer, ifExists: "replace" })
     yield* writeAll(write, [
@@ -71,18 +72,17 @@ export const succession = (_id: string): SingleOperation => ({
   )
 })
 
-/** The writes that go with the outcome of `job`. */
-export const successionOf = ({ _id, deadline }: Job) =>
-  deadline === undefined ? [] : [succession(_id)]
+/** The writes that go with the outcome of `job`. Any job with a given id may get a `next` while it runs. */
+export const successionOf = ({ _id, isAnonymous }: Job) => (isAnonymous ? [] : [succession(_id)])
 
-/** A worker of 0.5.0, or one whose job was not debounced, stores its outcome without the succession. Each runner adds that. */
+/** A worker of 0.5.0 stores its outcome without the succession. Each runner adds that. */
 export const keepSuccessorsMoving = Effect.fnUntraced(function* (commit: Commit) {
   const ids = new Set<string>()
   const hasWork = Latch.makeUnsafe()
   yield* followJobs({
     onChange: ({ after, id }) => {
       const job = after?.document as Job | undefined
-      if (job?.next?.item === undefined || job.state === "pending") return void ids.delete(id)
+      if (job?.next?.item === undefined || job.state === "pending") return
       ids.add(id)
       hasWork.openUnsafe()
     },

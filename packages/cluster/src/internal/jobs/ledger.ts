@@ -36,6 +36,8 @@ interface Parts {
 /** A committed claim. Its jobs must start within `windowMs` of the monotonic time `sentMs`. */
 interface Entry {
   readonly version: number
+  /** What its updates have asked to be returned. */
+  readonly found: ReadonlyArray<Found>
   /** Its log time, if it counts towards a rate. */
   readonly atMs: number | undefined
   readonly sentMs: number
@@ -91,9 +93,9 @@ export class Ledger {
       ] as ReadonlyArray<SingleOperation>
       const sentMs = controls.clock.monotonicMs()
       return yield* documents.execute({ _tag: "Batch", operations }).pipe(
-        Effect.map(({ found, version }): Entry => {
-          const atMs = (found?.[0]?.document as Control | undefined)?.latestAt?.getTime()
-          return { version, atMs, sentMs, windowMs }
+        Effect.map(({ found = [], version }): Entry => {
+          const atMs = (found[0]?.document as Control | undefined)?.latestAt?.getTime()
+          return { version, found, atMs, sentMs, windowMs }
         }),
         Effect.catchIf(isObsolete, () => Effect.as(catchUp, undefined))
       )

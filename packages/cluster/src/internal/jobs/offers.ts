@@ -207,7 +207,7 @@ export const makeOperationsOfOffer = (
     const { deduplicate, delay, element, id, isCustomId, key, laneFields, name, occurrence } = offer
     const item = yield* toJson(`an element of the queue ${name}`, { id, element })
     const sender = yield* currentInstance
-    yield* checkQuota(sender !== undefined || occurrence !== undefined)
+    yield* checkQuota(sender !== undefined)
     const _id = hashOf(name, id)
     const run = sender === undefined ? null : entityOfInstance(sender)
     const job = {
@@ -293,7 +293,7 @@ const lengthOf = (add: SingleOperation) => {
   return item.length + name!.length
 }
 
-const cure = `give the offer ifExists: "replace" or "keep"`
+const fix = `give the offer ifExists: "replace" or "keep"`
 
 /** Logs an offer that has had no effect, because the job `stored` has its id (WF76, WF83). */
 const warnOfDropped = Effect.fnUntraced(
@@ -310,14 +310,14 @@ const warnOfDropped = Effect.fnUntraced(
     if (state !== "completed" && stored.item !== item)
       return warn(
         "shared",
-        `${job} exists with another value, so an offer has had no effect; all users share the ids of a queue, so put the tenant into them, or ${cure}`
+        `${job} exists with another value, so an offer has had no effect; all users share the ids of a queue, so put the tenant into them, or ${fix}`
       )
     // Each replay of a workflow repeats the offers of its body.
-    if (yield* currentInstance) return
+    if ((yield* currentInstance) && !(yield* IsInActivity)) return
     if (state === "completed" || state === "failed")
-      warn("ended", `${job} has ${state}, so a new offer with its id has had no effect; ${cure}`)
+      warn("ended", `${job} has ${state}, so a new offer with its id has had no effect; ${fix}`)
     else if (claim !== undefined)
-      warn("running", `${job} is running, so a new offer with its id has had no effect; ${cure}`)
+      warn("running", `${job} is running, so a new offer with its id has had no effect; ${fix}`)
   },
   (warning) => Effect.ignoreCause(warning)
 )

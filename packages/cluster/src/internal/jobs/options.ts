@@ -27,9 +27,9 @@ export interface QueueOptions<Value = any> {
   readonly limits?: Limits | undefined
   /** The limits of each group. */
   readonly groupLimits?: Limits | undefined
-  /** After so many failed attempts a job is given up, until an operator retries it. Default 10, or one more than `retrySchedule` has waits. */
+  /** After so many failed attempts a job fails permanently, until an operator retries it. Default 10, or one more than `retrySchedule` has waits. */
   readonly maxAttempts?: number | undefined
-  /** The waits between attempts. By default 1 s, and then twice the last, up to 5 minutes. If it ends, the job is given up. */
+  /** The waits between attempts. By default 1 s, and then twice the last, up to 5 minutes. If it ends, the job fails permanently. */
   readonly retrySchedule?: Schedule.Schedule<unknown, number> | undefined
 }
 
@@ -56,7 +56,7 @@ export interface OfferOptions {
   readonly ifExists?: "keep" | "replace" | undefined
   /**
    * The jobs of a queue that have the same key run one after the other, in the order of their offers, on all nodes
-   * together. One that is delayed, waits for a retry or is given up makes the later ones wait.
+   * together. One that is delayed, waits for a retry or has failed permanently makes the later ones wait.
    */
   readonly key?: string | undefined
   /** From 1, which starts first, to 5. Default 3. Groups take turns within each priority. */
@@ -133,6 +133,8 @@ export interface ScheduleInfo<Value> {
   readonly everyMs?: number
   readonly group?: string
   readonly isPaused: boolean
+  /** Set if Distri has paused it, for example because its job crashes nodes. */
+  readonly pausedBecause?: string
   /** Absent while it is paused. */
   readonly nextAt?: Date
   /** The planned time of its latest job. */

@@ -7,6 +7,7 @@ import { keepDefect } from "@distri/core/rpc/FailureSink"
 import { maskFor } from "@distri/core/unstable/cloud/internal/failures/output"
 import * as WriteHold from "@distri/core/unstable/database/node/writeHold"
 import type { Operators, SingleOperation } from "@distri/store/command/Command"
+import type { Fields } from "@distri/store/value/Value"
 import * as Arr from "effect/Array"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
@@ -33,6 +34,7 @@ import { successionOf } from "./debounce.ts"
 import { lacksRoom, noRoom, StillFull } from "./fullDatabase.ts"
 import { advance } from "./keys.ts"
 import { type Held, makeLeases } from "./leases.ts"
+import { pauseOf } from "./schedules.ts"
 import { dueIn, earliestFirst, historyOf, itemOf } from "./stored.ts"
 
 export type TakeOptions = Parameters<PersistedQueue.PersistedQueueStore["Service"]["take"]>[0] &
@@ -116,15 +118,17 @@ export const refusalOf = (job: Job, { maxAttempts }: TakeOptions): string | unde
     : undefined
 }
 
-const updateOf = ({ _id: id, claim }: Job, changes: Operators): SingleOperation => ({
+type Changes = Operators & { readonly if?: Fields }
+
+const updateOf = ({ _id: id, claim }: Job, changes: Changes): SingleOperation => ({
   _tag: "UpdateDocument",
   collection,
   id,
-  if: { claim: claim! },
-  ...changes
+  ...changes,
+  if: { claim: claim!, ...changes.if }
 })
 
-const withRelease = ({ unset = [], ...changes }: Operators): Operators => ({
+const withRelease = ({ unset = [], ...changes }: Changes): Changes => ({
   ...changes,
   unset: [...unset, "claim", "deliveries", "strikes", "worker"]
 })
@@ -132,7 +136,7 @@ const withRelease = ({ unset = [], ...changes }: Operators): Operators => ({
 /** The writes that are conditional on a claim. */
 const makeWrites = (commit: Commit, host: Database["Service"]["host"]) => {
   /** False if another worker has the job by now. */
-  const update = (job: Job, changes: Operators, ...more: Array<SingleOperation>) =>
+  const update = (job: Job, changes: Changes, ...more: Array<SingleOperation>) =>
     commit({
       checks: [],
       operations: [updateOf(job, changes), ...more],
@@ -141,15 +145,18 @@ const makeWrites = (commit: Commit, host: Database["Service"]["host"]) => {
       Effect.as(true),
       Effect.catchIf(isObsolete, () => Effect.succeed(false))
     )
-  const release = (job: Job, changes: Operators, ...more: Array<SingleOperation>) =>
+  /** False only if the write was refused. */
+  const release = (job: Job, changes: Changes, ...more: Array<SingleOperation>) =>
     update(job, withRelease(changes), ...more).pipe(
       Effect.catch(({ message }) =>
-        WriteHold.unlessHeld(
-          host,
-          Effect.logWarning(`a job may run again, because its outcome was not stored: ${message}`)
+        Effect.as(
+          WriteHold.unlessHeld(
+            host,
+            Effect.logWarning(`a job may run again, because its outcome was not stored: ${message}`)
+          ),
+          true
         )
-      ),
-      Effect.asVoid
+      )
     )
   /** After a failure, the next claim removes it. */
   const remove = ({ _id: id, claim }: Job) => {
@@ -193,8 +200,13 @@ const giveUp = Effect.fnUntraced(function* (
   // A check reads this from the log line and from the stored cause (SIM30).
   const isHandled = onFailed !== undefined && failure !== undefined && isDeliberate(failure)
   const andHandler = isHandled ? ", and is left to onFailed" : ""
+  // Each further occurrence would crash nodes again.
+  const isPoison = Poison.verdictOf(historyOf(job)) === "set aside"
+  const pauses = isPoison ? pauseOf(job, `its job ${JSON.stringify(id)} has crashed nodes`) : []
+  const andSchedule = pauses.length > 0 ? ", and its schedule is paused" : ""
+  const others = [...successionOf(job), ...pauses]
   yield* log(
-    `${what} failed permanently, until an operator retries it${andHandler}${andKey}: ${cause}`
+    `${what} failed permanently, until an operator retries it${andHandler}${andKey}${andSchedule}: ${cause}`
   )
   const attempts = failure ? job.attempts : Math.min(job.attempts - 1, options.maxAttempts)
   // Once a job has ended, `at` is its end time, by which it is deleted.
@@ -203,12 +215,12 @@ const giveUp = Effect.fnUntraced(function* (
     unset: ["waits"],
     ...dueIn(0)
   })
-  if (onFailed === undefined) return yield* release(job, failed(cause), ...successionOf(job))
+  if (onFailed === undefined) return yield* release(job, failed(cause), ...others)
 
   const skip = (why: string) =>
     Effect.andThen(
       log(`onFailed of ${what} has had no effect; fix it, and retry the job: ${why}`),
-      release(job, failed(`onFailed has failed too; see the log. ${cause}`), ...successionOf(job))
+      release(job, failed(`onFailed has failed too; see the log. ${cause}`), ...others)
     )
   if (historyOf(job).strikes >= strikesMax) return yield* skip("its process has ended each time")
   if (!failure) yield* Effect.ignore(update(job, { inc: { strikes: 1 } }))
@@ -219,9 +231,8 @@ const giveUp = Effect.fnUntraced(function* (
   )
   // A worker that stops here leaves the job claimed, so the next one gets here too.
   yield* Effect.interruptible(
-    Effect.catchCause(
-      onFailed({ ...job, attempts }, error, [ending, ...successionOf(job)]),
-      (own) => skip(textOfCause(own, job.decoded.value))
+    Effect.catchCause(onFailed({ ...job, attempts }, error, [ending, ...others]), (own) =>
+      skip(textOfCause(own, job.decoded.value))
     )
   )
 })
@@ -274,7 +285,11 @@ export const make = Effect.fnUntraced(function* (
     const outcome = yield* outcomeUpdate(database, exit, held, options)
     if (outcome === undefined) return yield* fail(held, options, failure)
     const next = !failure && job.key !== undefined ? [passOn(job.key)] : []
-    yield* release(job, outcome, ...next, ...(outcome === notAttempted ? [] : successionOf(job)))
+    const succession = outcome === notAttempted ? [] : successionOf(job)
+    // A job that was not debounced rarely has a successor, and a condition costs less than a write.
+    if (succession.length > 0 && job.deadline === undefined)
+      if (yield* release(job, { ...outcome, if: { next: null } }, ...next)) return
+    yield* release(job, outcome, ...next, ...succession)
   })
 
   const finish = (held: Held, exit: Exit.Exit<unknown, unknown>, options: TakeOptions) => {

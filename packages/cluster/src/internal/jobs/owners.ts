@@ -7,6 +7,7 @@ import type { Found } from "@distri/core/database/protocol/Documents"
 import { rawOf } from "@distri/core/unstable/database/node/RawDatabase"
 import type { Change } from "@distri/store/watch/Change"
 import * as Arr from "effect/Array"
+import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import * as Random from "effect/Random"
@@ -66,7 +67,15 @@ const deleteOrphans = Effect.fnUntraced(function* (
           }
         ]
     yield* documents.execute({ _tag: "Batch", operations: [deletion], reads })
+    // A batch takes only one deletion by filter. After a crash here, a job runs, as if it had started a moment earlier.
     if (page.some(({ lastAt }) => lastAt)) yield* documents.execute(withdrawalOf(page))
+    if (isDropped)
+      database.host!.warn(
+        "dropped owners",
+        ownerCollection,
+        () =>
+          `schedules are being deleted, because their owners' collection ${ownerCollection} was dropped; if you import it again, create them again too`
+      )
     orphans.push(..._id.$in)
     hasMore = next !== undefined
   }
@@ -118,7 +127,9 @@ export const make = Effect.fnUntraced(function* (report: (error: Error) => Effec
     yield* check(deleted.slice(0, count))
     deleted.splice(0, count)
   }).pipe(
-    Effect.catch((error) => Effect.andThen(report(error), Effect.delay(hasWork.open, "1 second"))),
+    Effect.catchCause((cause) =>
+      Effect.andThen(report(Cause.squash(cause) as Error), Effect.delay(hasWork.open, "1 second"))
+    ),
     Effect.forever,
     Effect.forkScoped
   )

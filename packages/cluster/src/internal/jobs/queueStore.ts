@@ -14,7 +14,6 @@ import type { Trials } from "../leases/trials.ts"
 import * as GroupCommit from "../storage/groupCommit.ts"
 import type { CheckQuota } from "../storage/quota.ts"
 import { notAhead } from "../storage/retentionClock.ts"
-import * as Claims from "./claims.ts"
 import { withCurrentJob } from "./consumer.ts"
 import { keepSuccessorsMoving } from "./debounce.ts"
 import { makeTake } from "./dispatcher.ts"
@@ -22,6 +21,7 @@ import { keepLinesMoving } from "./keys.ts"
 import { makeOffer, makeOperationsOfOffer } from "./offers.ts"
 import * as Outcomes from "./outcomes.ts"
 import * as Position from "./pure/Position.ts"
+import * as Queues from "./queues.ts"
 import type { JobRetention } from "./retention.ts"
 import * as Scheduler from "./scheduler.ts"
 import { hashOfQueue } from "./stored.ts"
@@ -53,7 +53,7 @@ export const make = Effect.fnUntraced(function* (options: Options) {
   const upkeep = yield* GroupCommit.make
   yield* keepLinesMoving(upkeep)
   yield* keepSuccessorsMoving(upkeep)
-  const { claimsOf, controller } = yield* Claims.make(outcomes, leaseMs)
+  const { claimsOf, controller } = yield* Queues.make(outcomes, leaseMs)
   yield* Scheduler.start(controller, operationsOfOffer)
   const take = yield* makeTake(claimsOf, outcomes, trials)
   const findSigned = yield* watchSigners(outcomes, leaseMs)

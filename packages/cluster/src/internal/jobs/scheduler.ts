@@ -10,6 +10,7 @@ import type { Found } from "@distri/core/database/protocol/Documents"
 import { logFull } from "@distri/core/unstable/rpc/databaseFull"
 import * as WriteHold from "@distri/core/unstable/database/node/writeHold"
 import type { Operators, SingleOperation } from "@distri/store/command/Command"
+import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import * as Predicate from "effect/Predicate"
@@ -30,16 +31,17 @@ import { dateOf, hashOf } from "../storage/envelopes.ts"
 import * as GroupCommit from "../storage/groupCommit.ts"
 import { follow } from "./changes.ts"
 import type { Controller } from "./controlsView.ts"
-import type { OperationsOfOffer } from "./offers.ts"
+import type { Offer, OperationsOfOffer } from "./offers.ts"
 import * as Owners from "./owners.ts"
 import * as Occurrence from "./pure/Occurrence.ts"
-import { elementOf, lastJobOf, occurrenceIdOf } from "./schedules.ts"
+import { lastJobOf, offerOf } from "./schedules.ts"
 import { timesOf } from "./timing.ts"
 
 const { collection } = Schedules
 /** A runner stands by for this time, and up to as long again. */
 const standbyMs = 400
 const retryMs = 1000
+const skippedQuietlyMax = 3
 
 interface Parts {
   readonly database: Database["Service"]
@@ -47,88 +49,101 @@ interface Parts {
   readonly operationsOfOffer: OperationsOfOffer
 }
 
-const readJobs = ({ getAll }: Database["Service"], ids: ReadonlyArray<string | undefined>) =>
-  Effect.map(
-    getAll(
-      Jobs.collection,
-      ids.map((id) => id ?? "none"),
-      fromLocalReplica
-    ),
-    (found) => found.map((each) => each?.document as Job | undefined)
+const readJobs = Effect.fnUntraced(function* (
+  { getAll }: Database["Service"],
+  ids: ReadonlyArray<string | undefined>
+) {
+  const wanted = ids.filter(Predicate.isNotUndefined)
+  const found = wanted.length === 0 ? [] : yield* getAll(Jobs.collection, wanted, fromLocalReplica)
+  return new Map(
+    wanted.map((id, at) => [id as string | undefined, found[at]?.document as Job | undefined])
   )
+})
+
+/** `step` is undefined if this node cannot compute the times. */
+interface Plan extends Found<Schedule> {
+  readonly step: Occurrence.Step | undefined
+  readonly offer: Offer | undefined
+}
 
 /** Returns for each schedule whether this runner has advanced it. */
 const fire = Effect.fnUntraced(function* (
-  { commit, database, operationsOfOffer }: Parts,
+  parts: Parts,
   due: ReadonlyArray<Found<Schedule>>,
   nowMs: number
 ) {
-  const previous = yield* readJobs(
-    database,
-    due.map(({ document }) => (document.overlap === "skip" ? lastJobOf(document) : undefined))
+  const lastJobs = due.map(({ document }) =>
+    document.overlap === "skip" ? lastJobOf(document) : undefined
   )
-  const plans = due.map(({ document, rev }, at) => {
-    const isPreviousOpen = previous[at]?.state === "pending"
+  const previous = yield* readJobs(parts.database, lastJobs)
+  const plans = due.map((found, at): Plan => {
+    const { document } = found
+    const isPreviousOpen = previous.get(lastJobs[at])?.state === "pending"
     const input = { ...document, dueMs: document.at.getTime(), nowMs, isPreviousOpen }
     const step = Result.getOrUndefined(
       Result.try(() => Occurrence.step(timesOf(document.timing), input))
     )
-    const plannedAt = step?.plannedMs === undefined ? undefined : dateOf(step.plannedMs)
-    return { document, rev, step, plannedAt, id: plannedAt && occurrenceIdOf(document, plannedAt) }
+    if (step?.plannedMs === undefined) return { ...found, step, offer: undefined }
+    // Not at its planned time, because a late occurrence must not get ahead of the jobs that wait.
+    const offer = { ...offerOf(document, dateOf(step.plannedMs)), at: dateOf(nowMs) }
+    return { ...found, step, offer }
   })
   // A schedule that was deleted and created again may have added this job before.
-  const existing = yield* readJobs(
-    database,
-    plans.map(({ document, id }) => id && hashOf(document.name, id))
+  const jobIds = plans.map(({ offer }) => offer && hashOf(offer.name, offer.id))
+  const existing = yield* readJobs(parts.database, jobIds)
+  return yield* Effect.forEach(
+    plans,
+    (plan, at) => advance(parts, plan, existing.get(jobIds[at]) !== undefined),
+    { concurrency: "unbounded" }
   )
+})
 
-  const advance = Effect.fnUntraced(function* (
-    { document, id, plannedAt, rev, step }: (typeof plans)[number],
-    at: number
-  ) {
-    const { group, lane, name } = document
+const advance = Effect.fnUntraced(function* (
+  { commit, database, operationsOfOffer }: Parts,
+  { document, offer, rev, step }: Plan,
+  hasJob: boolean
+) {
+  const update = (changes: Operators, ...additions: ReadonlyArray<SingleOperation>) => {
     const operations: Array<SingleOperation> = [
-      {
-        _tag: "UpdateDocument",
-        collection,
-        id: document._id,
-        ifRev: rev,
-        ...changesOf(step, plannedAt)
-      }
+      { _tag: "UpdateDocument", collection, id: document._id, ifRev: rev, ...changes },
+      ...additions
     ]
-    if (id !== undefined && existing[at] === undefined) {
-      const laneFields =
-        lane === undefined ? undefined : { lane, ...(group !== undefined && { group }) }
-      const occurrence = { schedule: document.id, at: plannedAt! }
-      const offer = {
-        name,
-        id,
-        element: elementOf(document),
-        isCustomId: true,
-        laneFields,
-        at: plannedAt,
-        occurrence
-      }
-      operations.push(...(yield* operationsOfOffer(offer)))
-    }
-    const isWon = yield* commit({ checks: [], operations, length: document.element.length }).pipe(
+    return commit({ checks: [], operations, length: document.element.length }).pipe(
       Effect.as(true),
       Effect.catchIf(isObsolete, () => Effect.succeed(false))
     )
-    if (isWon && step === undefined)
-      yield* Effect.logError(
-        `the schedule ${JSON.stringify(document.id)} of the queue ${name} is paused, because this node cannot compute the times of ${JSON.stringify(document.timing)}; update its runtime, and resume the schedule`
-      )
-    return isWon
-  })
-  return yield* Effect.forEach(plans, advance, { concurrency: "unbounded" })
-})
-
-const changesOf = (step: Occurrence.Step | undefined, lastAt: Date | undefined): Operators => {
-  if (step === undefined) return { set: { isPaused: true } }
+  }
+  const subject = () => `the schedule ${JSON.stringify(document.id)} of the queue ${document.name}`
+  // A schedule that stayed due would hold up all others.
+  const pause = (pausedBecause: string) =>
+    Effect.tap(update({ set: { isPaused: true, pausedBecause } }), (isWon) =>
+      isWon
+        ? Effect.logError(
+            `${subject()} is paused, because ${pausedBecause}; fix that, and resume it`
+          )
+        : Effect.void
+    )
+  if (step === undefined)
+    return yield* pause(
+      `a node cannot compute the times of ${JSON.stringify(document.timing)}, and may need a newer runtime`
+    )
   const at = dateOf(step.nextMs)
-  return lastAt ? { set: { at, lastAt }, unset: ["skipped"] } : { set: { at }, inc: { skipped: 1 } }
-}
+  if (offer === undefined) {
+    if (document.skipped === skippedQuietlyMax)
+      database.host!.warn(
+        "skipped occurrences",
+        document.name,
+        () =>
+          `${subject()} keeps skipping occurrences, because its latest job has not ended; see distri queues list ${document.name}`
+      )
+    return yield* update({ set: { at }, inc: { skipped: 1 } })
+  }
+  const changes = { set: { at, lastAt: offer.occurrence!.at }, unset: ["skipped"] }
+  return yield* (hasJob ? Effect.succeed([]) : operationsOfOffer(offer)).pipe(
+    Effect.flatMap((additions) => update(changes, ...additions)),
+    Effect.catchTag("MessageTooLarge", ({ message }) => pause(message))
+  )
+})
 
 const reportFull = logFull("schedules", "schedules wait, and add no jobs")
 
@@ -208,7 +223,8 @@ export const start = Effect.fnUntraced(function* (
   })
 
   yield* pass.pipe(
-    Effect.catch((error) => {
+    Effect.catchCause((cause) => {
+      const error = Cause.squash(cause) as Error
       pageSize = 0
       return Effect.as(Effect.delay(report(database, error), isTransient(error) ? 200 : retryMs), 0)
     }),

@@ -10,14 +10,15 @@ import * as Equal from "effect/Equal"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import * as Struct from "effect/Struct"
-import { Jobs, type Schedule, Schedules, toJson } from "../storage/collections.ts"
+import { type Job, Jobs, type Schedule, Schedules, toJson } from "../storage/collections.ts"
 import { dateOf, hashOf } from "../storage/envelopes.ts"
 import { writeAll } from "../storage/inMutation.ts"
 import { refuse } from "../transact/work.ts"
-import { laneFor, warnIfUnconsumed } from "./offers.ts"
+import { laneFor, type Offer, warnIfUnconsumed } from "./offers.ts"
 import type { ScheduleInfo, ScheduleOptions, ScheduleQuery } from "./options.ts"
 import type { Policy } from "./policy.ts"
 import { runnerOfMutation } from "./runners.ts"
+import { dueIn } from "./stored.ts"
 import { timesOf, timingOf } from "./timing.ts"
 
 const { collection } = Schedules
@@ -30,7 +31,24 @@ export interface Definition {
 
 export type Action = "pause" | "resume" | "delete"
 
-export const occurrenceIdOf = ({ id }: Schedule, at: Date): string => `${id}@${at.toISOString()}`
+const stateFields = ["isPaused", "pausedBecause", "at", "lastAt", "skipped"] as const
+
+type Declared = Omit<Schedule, (typeof stateFields)[number]>
+
+export const occurrenceIdOf = ({ id }: Declared, at: Date): string => `${id}@${at.toISOString()}`
+
+/** The job for the planned time `at`. */
+export const offerOf = (schedule: Declared, at: Date): Offer => {
+  const { group, id, lane, name } = schedule
+  return {
+    name,
+    id: occurrenceIdOf(schedule, at),
+    element: elementOf(schedule),
+    isCustomId: true,
+    laneFields: lane === undefined ? undefined : { lane, ...(group !== undefined && { group }) },
+    occurrence: { schedule: id, at }
+  }
+}
 
 /** The `_id` of its latest job. */
 export const lastJobOf = (schedule: Schedule): string | undefined =>
@@ -42,6 +60,29 @@ export const withdrawalOf = (schedules: ReadonlyArray<Schedule>): SingleOperatio
   // In `$and`, so that the search goes by id.
   const filter = { _id: { $in }, $and: [{ state: "pending" }, { claim: null }] }
   return { _tag: "DeleteDocuments", collection: Jobs.collection, filter }
+}
+
+/** Gives the payload of `declared` to the latest job, if that waits for a worker that can read it. It would block all later ones. */
+const correctionOf = (stored: Schedule, declared: Declared): SingleOperation => {
+  const { element, id, laneFields } = offerOf(declared, stored.lastAt!)
+  const $and = [{ state: "pending" }, { claim: null }, { waits: { $exists: true } }]
+  return {
+    _tag: "UpdateDocuments",
+    collection: Jobs.collection,
+    filter: { _id: lastJobOf(stored)!, $and },
+    set: { item: JsonMarks.stringify({ id, element }), ...laneFields },
+    ...dueIn(0)
+  }
+}
+
+/** Pauses the schedule of `job`, if it has one, and tells its readers why. It is never refused. */
+export const pauseOf = (
+  { name, occurrence }: Job,
+  pausedBecause: string
+): Array<SingleOperation> => {
+  if (occurrence === undefined) return []
+  const filter = { _id: hashOf(name!, occurrence.schedule) }
+  return [{ _tag: "UpdateDocuments", collection, filter, set: { isPaused: true, pausedBecause } }]
 }
 
 /** Never the time of an earlier job, even if this node's clock is behind. */
@@ -60,7 +101,7 @@ export const writesOf = (
   const set = stored.isPaused
     ? { isPaused: false, at: nextAt(stored.timing, nowMs, stored.lastAt) }
     : { isPaused: true }
-  return [{ _tag: "UpdateDocument", ...place, set }]
+  return [{ _tag: "UpdateDocument", ...place, set, unset: ["pausedBecause"] }]
 }
 
 const writerFor = (name: string) =>
@@ -132,13 +173,21 @@ export const upsert = Effect.fnUntraced(function* (
     ...declared,
     at: keepsTime ? stored.at : nextAt(timing, nowMs, stored?.lastAt)
   }
-  yield* Effect.orDie(
-    write(Schedules, { _tag: "UpdateDocument", collection, id: _id, replace, upsert: true })
+  // A schedule is refused if its job would be. In a full store, an existing one can still be changed.
+  yield* runner.operationsOfOffer(offerOf(declared, replace.at)).pipe(
+    Effect.catchIf(
+      ({ _tag }) => _tag === "ClusterStorageFull" && stored !== undefined,
+      () => Effect.void
+    ),
+    Effect.orDie
   )
+  const writes: Array<SingleOperation> = [
+    { _tag: "UpdateDocument", collection, id: _id, replace, upsert: true }
+  ]
+  if (stored?.lastAt && stored.element !== element) writes.push(correctionOf(stored, declared))
+  yield* Effect.orDie(writeAll(write, writes))
   return true
 })
-
-const stateFields = ["isPaused", "at", "lastAt", "skipped"] as const
 
 export const steer = Effect.fnUntraced(function* (name: string, id: string, action: Action) {
   const [write, stored] = [yield* writerFor(name), yield* find(name, id)]
@@ -148,14 +197,24 @@ export const steer = Effect.fnUntraced(function* (name: string, id: string, acti
 })
 
 /** The stored JSON is a list of one, because a payload may be undefined. */
-export const elementOf = ({ element }: Schedule): unknown =>
+export const elementOf = ({ element }: Declared): unknown =>
   (JsonMarks.parse(element) as [unknown])[0]
 
-export const describe = ({ at, group, id, isPaused, lastAt, skipped = 0, timing }: Schedule) => ({
+export const describe = ({
+  at,
+  group,
+  id,
+  isPaused,
+  lastAt,
+  pausedBecause,
+  skipped = 0,
+  timing
+}: Schedule) => ({
   id,
   ...("cron" in timing ? timing : { everyMs: timing.everyMs }),
   ...(group !== undefined && { group }),
   isPaused,
+  ...(pausedBecause !== undefined && { pausedBecause }),
   ...(!isPaused && { nextAt: dateOf(at.getTime()) }),
   ...(lastAt && { lastAt: dateOf(lastAt.getTime()) }),
   skipped

@@ -67,36 +67,49 @@ export const timesOf = (timing: Timing): Times => {
   const key = `${timing.zone} ${timing.cron}`
   if (cached.has(key)) return cached.get(key)!
   if (cached.size >= cachedMax) cached.clear()
-  const parsed = Cron.parseUnsafe(timing.cron, timing.zone)
-  const cron = withoutPause(parsed, Option.getOrThrow(parsed.tz))
-  // Schedules with one expression are due together, and so ask for the same time.
-  let known = { fromMs: Infinity, nextMs: Infinity }
+  const cron = withoutPause(Cron.parseUnsafe(timing.cron, timing.zone))
+  // Schedules with one expression are due together, and so ask for the same times.
+  let next = { fromMs: Infinity, ms: Infinity }
+  let latest = { ms: 0, ofSecond: NaN }
   const times: Times = {
     after: (ms) => {
-      if (ms < known.fromMs || ms >= known.nextMs)
-        known = { fromMs: ms, nextMs: Cron.next(cron, ms).getTime() }
-      return known.nextMs
+      if (ms < next.fromMs || ms >= next.ms)
+        next = { fromMs: ms, ms: Math.min(Cron.next(cron, ms).getTime(), nextLeftOut(cron, ms)) }
+      return next.ms
     },
-    latest: (ms) => Cron.prev(cron, Math.floor(ms / 1000) * 1000 + 1).getTime()
+    latest: (ms) => {
+      const ofSecond = Math.floor(ms / 1000)
+      if (ofSecond !== latest.ofSecond)
+        latest = { ofSecond, ms: Cron.prev(cron, ofSecond * 1000 + 1).getTime() }
+      return latest.ms
+    }
   }
   cached.set(key, times)
   return times
 }
 
-const hourMs = 3_600_000
+/** No zone moves its clocks further. */
+const shiftMaxMs = 2 * 3_600_000
 
 /**
- * Effect leaves out the hour that is repeated when the clocks go back. A job for every hour must not pause then, so it
- * gets a fixed offset, which has the same minutes (WF39).
+ * The times that are left out when the clocks go forward run after the change, by the old offset (WF39). Effect finds
+ * them only from before the change, so it would lose all but the first.
  */
-export const withoutPause = (cron: Cron.Cron, zone: DateTime.TimeZone) => {
-  const offsetOn = (day: string) =>
-    DateTime.zonedOffset(DateTime.setZone(DateTime.makeUnsafe(day), zone))
-  const [january, july] = [offsetOn("2026-01-01"), offsetOn("2026-07-01")]
-  const isHourly = [cron.hours, cron.days, cron.months, cron.weekdays].every(
-    ({ size }) => size === 0
-  )
-  return isHourly && Math.abs(january - july) === hourMs
-    ? Cron.make({ ...cron, tz: DateTime.zoneMakeOffset(january) })
-    : cron
+const nextLeftOut = (cron: Cron.Cron, ms: number): number => {
+  const offsetAt = (at: number) =>
+    DateTime.zonedOffset(DateTime.setZone(DateTime.makeUnsafe(at), Option.getOrThrow(cron.tz)))
+  const before = offsetAt(ms - shiftMaxMs)
+  const shiftMs = offsetAt(ms) - before
+  if (shiftMs <= 0) return Infinity
+  const nextMs = Cron.next(
+    Cron.make({ ...cron, tz: DateTime.zoneMakeOffset(before) }),
+    ms
+  ).getTime()
+  return nextMs - ms <= shiftMs && offsetAt(nextMs - shiftMs) === before ? nextMs : Infinity
 }
+
+/** By default, Effect leaves out the hour that is repeated when the clocks go back. A job for every hour must not pause then (WF39). */
+export const withoutPause = (cron: Cron.Cron): Cron.Cron =>
+  cron.hours.size % 24 === 0
+    ? Cron.make({ ...cron, tz: Option.getOrUndefined(cron.tz), onDstOverlap: "both" })
+    : cron

@@ -113,7 +113,7 @@ export const reserve = ({ documents, view }: Controller, queue: string, self: st
 export const findLapsed = ({ claimed }: QueueView, clock: LogClock, leaseMs: number) => {
   const revocations: Array<SingleOperation> = []
   let nextMs = Infinity
-  for (const [id, { document, rev, seenMs }] of claimed.all) {
+  for (const [id, { document, seenMs }] of claimed.all) {
     const ageMs = clock.ageOf(document.at.getTime() - leaseMs, seenMs)
     // Both clocks round down.
     const leftMs = isAbandoned(document) ? 0 : leaseMs + 2 - ageMs
@@ -124,7 +124,8 @@ export const findLapsed = ({ claimed }: QueueView, clock: LogClock, leaseMs: num
         _tag: "UpdateDocument",
         collection,
         id,
-        ifRev: rev,
+        // Not `ifRev`, because debounced offers also change a running job.
+        if: { claim: document.claim!, at: document.at },
         unset: ["claim", "worker"]
       })
   }

@@ -1,4 +1,5 @@
 /** Runs the handler of `Queue.consume` for each job that this node takes. */
+import { Database } from "@distri/core/database/node/Database"
 import { DbWrite } from "@distri/core/functions/DbWrite"
 import { Acting } from "@distri/core/rpc/Actor"
 import { chargeFiber } from "@distri/core/rpc/chargeFiber"
@@ -29,6 +30,7 @@ import { type ClaimedJob, CurrentJob, JobLost } from "../storage/currentWork.ts"
 import type { Consumer, TakeFor } from "./consumer.ts"
 import { lacksRoom, mustWait, StillFull } from "./fullDatabase.ts"
 import type { ConsumeOptions, FailedJobInfo, JobInfo, QueueOptions } from "./options.ts"
+import { keepGrouped } from "./regroup.ts"
 import { itemOf } from "./stored.ts"
 
 interface Definition extends Pick<QueueOptions, "maxAttempts" | "retrySchedule"> {
@@ -61,9 +63,13 @@ export const startWorkers = Effect.fnUntraced(function* (
   const consumer = {
     ...options,
     policy,
-    groupOfJob: (job: Job) => groupOfJob(definition, job),
+    groupOfJob: (job: Job) => groupOfElement(definition, itemOf(job).element),
     onFailed: onFailed && commitWith(node!, definition, onFailed)
   }
+  if (node && policy.groupOf)
+    yield* keepGrouped(name, (element) => groupOfElement(definition, element)).pipe(
+      Effect.provideService(Database, node.database)
+    )
   const who = whoOf(definition)
   const report = makeReport(definition, node)
   const holds = node && WriteHold.watch(node.database.host!)
@@ -132,11 +138,11 @@ const withinGrace = (node: Blocks["Service"] | undefined, ended: Effect.Effect<u
     grace
   )
 
-/** A job that does not decode, or for which the program's function fails, gets no group. */
-const groupOfJob = ({ policy: { groupOf }, schema }: Definition, job: Job) =>
+/** A payload that does not decode, or for which the program's function fails, gets no group. */
+const groupOfElement = ({ policy: { groupOf }, schema }: Definition, element: unknown) =>
   groupOf === undefined
     ? Effect.undefined
-    : Effect.suspend(() => Schema.decodeUnknownEffect(exactJson(schema))(itemOf(job).element)).pipe(
+    : Effect.suspend(() => Schema.decodeUnknownEffect(exactJson(schema))(element)).pipe(
         Effect.map(groupOf),
         Effect.catch(() => Effect.undefined),
         Effect.catchDefect(() => Effect.undefined)

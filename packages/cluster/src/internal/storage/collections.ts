@@ -228,6 +228,8 @@ export class Schedules extends Collection.make(`${prefix}schedules`, {
     ownerCollection: optional(Schema.String),
     ownerId: optional(Schema.String),
     isPaused: Schema.Boolean,
+    /** Set if a runner has paused it. */
+    pausedBecause: optional(Schema.String),
     /** The planned time of the next occurrence. */
     at: Schema.Date,
     /** The planned time of the latest job. */

@@ -136,6 +136,8 @@ export const JobSchedule = Schema.Struct({
   everyMs: optional(Schema.Number),
   group: optional(Schema.String),
   isPaused: Schema.Boolean,
+  /** Set if Distri has paused it, for example because its job crashes nodes. */
+  pausedBecause: optional(Schema.String),
   nextAt: optional(Schema.Date),
   /** The planned time of its latest job. */
   lastAt: optional(Schema.Date),

@@ -1,0 +1,106 @@
+/** Schedules through deploys, changes of the clocks, and payloads that cannot run. */
+import { Client, Database, ListSchedules } from "@distri/core"
+import { assert, it } from "@effect/vitest"
+import { DateTime, Effect, Layer, Option, Schema } from "effect"
+import { simulated } from "../../harness/simulated.ts"
+import { Queue } from "../src/index.ts"
+import { timesOf } from "../src/internal/jobs/timing.ts"
+import { Jobs, Schedules } from "../src/internal/storage/collections.ts"
+import { dateOf, hashOf } from "../src/internal/storage/envelopes.ts"
+import { start, until } from "./withMutations.ts"
+
+const everySecond = { every: "1 second" } as const
+const Ticks = Queue.make("ticks", Schema.String)
+
+const startWith = Effect.fnUntraced(function* (queue: Queue.Queue<"ticks", Schema.String> = Ticks) {
+  const runs: Array<string> = []
+  const worker = queue.consume((value) => Effect.sync(() => void runs.push(value)))
+  const node = yield* start(() => Effect.void, Layer.fresh(worker))
+  const { call } = yield* node.onNode(Client.use(Effect.succeed))
+  const { documents } = yield* node.onNode(Database.use(Effect.succeed))
+  const listed = Effect.map(call(ListSchedules, { queue: "ticks" }), ({ schedules }) => schedules)
+  return { ...node, runs, listed, documents }
+})
+
+it.each([
+  ["15,45 2 * * *", "Europe/Berlin", "03-28T12:00", "03-29T01:15 03-29T01:45 03-30T00:15"],
+  ["30 2 * * *", "Europe/Berlin", "03-29T01:10", "03-29T01:30 03-30T00:30"],
+  ["30 2,3 * * *", "Europe/Berlin", "03-29T00:00", "03-29T01:30 03-30T00:30"],
+  ["30 3 * * *", "Europe/Berlin", "03-29T01:00", "03-29T01:30 03-30T01:30"],
+  ["10,20 2 * * *", "Australia/Lord_Howe", "10-03T12:00", "10-03T15:40 10-03T15:50 10-04T15:10"],
+  ["30 2 * * *", "Europe/Berlin", "10-24T12:00", "10-25T00:30 10-26T01:30"],
+  ["15 0-23 * * 0", "Europe/Berlin", "10-25T00:00", "10-25T00:15 10-25T01:15 10-25T02:15"]
+])("[WF112] when the clocks change: %s in %s from %s", (cron, zone, from, expected) => {
+  let ms = DateTime.makeUnsafe(`2026-${from}Z`).epochMilliseconds
+  const next = () =>
+    dateOf((ms = timesOf({ cron, zone }).after(ms)))
+      .toISOString()
+      .slice(5, 16)
+  assert.equal(expected.split(" ").map(next).join(" "), expected)
+})
+
+simulated("[WF111] a payload that fits no job is refused, or pauses only its own schedule", () =>
+  Effect.gen(function* () {
+    const { documents, listed, log, mutate, runs } = yield* startWith()
+    const large = "x".repeat(500 * 1024 - 20)
+    yield* Effect.flip(mutate(Ticks.schedule("a", large, everySecond)))
+    assert.match(log(), /an element of the queue ticks/)
+    yield* mutate(Effect.forEach(["a", "b"], (id) => Ticks.schedule(id, id, everySecond)))
+    const place = { collection: Schedules.collection, id: hashOf("ticks", "a") }
+    yield* documents.execute({ _tag: "UpdateDocument", ...place, set: { element: `["${large}"]` } })
+    yield* Effect.sleep("5 seconds")
+    assert.isAtLeast(runs.filter((value) => value === "b").length, 4)
+    assert.match((yield* listed)[0]!.pausedBecause!, /an element of the queue ticks/)
+  })
+)
+
+simulated("[WF111] an upsert corrects the job that this release cannot decode", () =>
+  Effect.gen(function* () {
+    const { log, mutate, runs } = yield* startWith()
+    yield* mutate(Queue.make("ticks", Schema.Int).schedule("a", 1, everySecond))
+    yield* until(() => /"a" .* keeps skipping occurrences/.test(log()))
+    assert.isEmpty(runs)
+    yield* mutate(Ticks.schedule("a", "one", everySecond))
+    yield* Effect.sleep(2500)
+    assert.isAtLeast(runs.length, 3)
+  })
+)
+
+simulated("[WF111] a job that crashes nodes pauses its schedule", () =>
+  Effect.gen(function* () {
+    const { documents, listed, mutate, runs } = yield* startWith()
+    yield* mutate(Effect.andThen(Ticks.pause(), Ticks.schedule("a", "a", everySecond)))
+    yield* Effect.sleep(1500)
+    const set = { deliveries: 4, strikes: 2 }
+    yield* documents.execute({
+      _tag: "UpdateDocuments",
+      collection: Jobs.collection,
+      filter: {},
+      set
+    })
+    yield* Effect.andThen(mutate(Ticks.resume()), Effect.sleep("3 seconds"))
+    assert.isEmpty(runs)
+    assert.match((yield* listed)[0]!.pausedBecause!, /its job "a@.*" has crashed nodes/)
+    yield* mutate(Ticks.resumeSchedule("a"))
+    yield* until(() => runs.length > 0)
+    assert.notProperty((yield* listed)[0], "pausedBecause")
+  })
+)
+
+simulated("[WF101] schedules follow a group function that is new, or has changed", () =>
+  Effect.gen(function* () {
+    const ByLetter = Queue.make("ticks", Schema.String, { group: (value) => value[0]! })
+    const ByDigit = Queue.make("ticks", Schema.String, { group: (value) => value[1]! })
+    const { mutate, onNode } = yield* start(() => Effect.void)
+    const rarely = { every: "300 days" } as const
+    const groupOf = (id: string) =>
+      mutate(Effect.map(Ticks.getSchedule(id), (info) => Option.getOrThrow(info).group))
+    yield* mutate(
+      Effect.all([Ticks.schedule("x", "a1", rarely), ByLetter.schedule("y", "b2", rarely)])
+    )
+    yield* onNode(Layer.build(ByDigit.consume(() => Effect.void)))
+    yield* Effect.sleep("2 seconds")
+    yield* Effect.andThen(mutate(Ticks.schedule("z", "c3", rarely)), Effect.sleep("2 seconds"))
+    assert.deepEqual(yield* Effect.forEach(["x", "y", "z"], groupOf), ["1", "2", "3"])
+  })
+)
