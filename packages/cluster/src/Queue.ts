@@ -328,7 +328,7 @@ const delay: Options.Rule = (value) => {
 }
 
 /** A later time is a mistake, such as milliseconds that were taken for seconds. */
-const atMaxMs = Date.UTC(3000, 0)
+const atMaxMs = DateTime.makeUnsafe("3000-01-01Z").epochMilliseconds
 
 const at: Options.Rule = (value) => {
   const ms = DateTime.isDateTime(value)

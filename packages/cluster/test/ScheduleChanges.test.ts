@@ -1,12 +1,13 @@
 /** Schedules through deploys, changes of the clocks, and payloads that cannot run. */
-import { Client, Database, ListSchedules } from "@distri/core"
+import { Client, Database, ListSchedules, SteerSchedule } from "@distri/core"
 import { assert, it } from "@effect/vitest"
-import { DateTime, Effect, Layer, Option, Schema } from "effect"
+import { DateTime, Effect, Latch, Layer, Option, Schema } from "effect"
 import { simulated } from "../../harness/simulated.ts"
-import { Queue } from "../src/index.ts"
+import { Queue, transact } from "../src/index.ts"
 import { timesOf } from "../src/internal/jobs/timing.ts"
-import { Jobs, Schedules } from "../src/internal/storage/collections.ts"
+import { Schedules } from "../src/internal/storage/collections.ts"
 import { dateOf, hashOf } from "../src/internal/storage/envelopes.ts"
+import { makeCloud } from "./runners.ts"
 import { start, until } from "./withMutations.ts"
 
 const everySecond = { every: "1 second" } as const
@@ -66,25 +67,70 @@ simulated("[WF111] an upsert corrects the job that this release cannot decode", 
   })
 )
 
-simulated("[WF111] a job that crashes nodes pauses its schedule", () =>
-  Effect.gen(function* () {
-    const { documents, listed, mutate, runs } = yield* startWith()
-    yield* mutate(Effect.andThen(Ticks.pause(), Ticks.schedule("a", "a", everySecond)))
-    yield* Effect.sleep(1500)
-    const set = { deliveries: 4, strikes: 2 }
-    yield* documents.execute({
-      _tag: "UpdateDocuments",
-      collection: Jobs.collection,
-      filter: {},
-      set
+simulated(
+  "[WF111] an occurrence replaces a job that has turned out undecodable since the upsert",
+  () =>
+    Effect.gen(function* () {
+      const { mutate, runs } = yield* startWith()
+      yield* mutate(
+        Effect.andThen(Ticks.pause(), Queue.make("ticks", Schema.Int).schedule("a", 1, everySecond))
+      )
+      yield* Effect.sleep(1500)
+      yield* mutate(Effect.andThen(Ticks.schedule("a", "one", everySecond), Ticks.resume()))
+      yield* Effect.sleep(3500)
+      assert.isAtLeast(runs.length, 3)
     })
-    yield* Effect.andThen(mutate(Ticks.resume()), Effect.sleep("3 seconds"))
-    assert.isEmpty(runs)
-    assert.match((yield* listed)[0]!.pausedBecause!, /its job "a@.*" has crashed nodes/)
-    yield* mutate(Ticks.resumeSchedule("a"))
-    yield* until(() => runs.length > 0)
-    assert.notProperty((yield* listed)[0], "pausedBecause")
+)
+
+simulated("[WF111] upserts that win every race hold up no schedule", () =>
+  Effect.gen(function* () {
+    const { documents, mutate, runs } = yield* startWith()
+    yield* mutate(Effect.forEach(["a", "b"], (id) => Ticks.schedule(id, id, everySecond)))
+    const { read } = documents
+    let upserts = 0
+    const upsert = Effect.suspend(() => mutate(Ticks.schedule("a", `a${++upserts}`, everySecond)))
+    const overtaken: typeof read = (query, options) =>
+      query.collection === Schedules.collection && query.filter?.["at"]
+        ? Effect.tap(read(query, options), () => Effect.orDie(upsert))
+        : read(query, options)
+    Object.assign(documents, { read: overtaken })
+    yield* Effect.sleep("5 seconds")
+    for (const id of "ab") assert.isAtLeast(runs.filter((value) => value[0] === id).length, 4)
   })
+)
+
+simulated.each([1, 10])(
+  "[WF111] a job that crashes nodes pauses its schedule, with %i attempts",
+  (maxAttempts) =>
+    Effect.gen(function* () {
+      const { crash, deploy, run } = yield* makeCloud()
+      const Poisoned = Queue.make("ticks", Schema.String, { maxAttempts })
+      const SetUps = Queue.make("set-ups", Schema.Null)
+      const started = Latch.makeUnsafe()
+      const workers = Layer.merge(
+        Poisoned.consume(() => Effect.andThen(started.open, Effect.never)),
+        SetUps.consume(() =>
+          transact(() => Effect.asVoid(Effect.orDie(Poisoned.schedule("a", "a", everySecond))))
+        )
+      )
+      yield* Effect.andThen(deploy(workers), run(SetUps.offer(null)))
+      let crashes = 0
+      for (
+        ;
+        crashes < 6 && Option.isSome(yield* Effect.timeoutOption(started.await, "20 seconds"));
+        crashes++
+      )
+        yield* Effect.all([started.close, crash, deploy(workers)])
+      assert.equal(crashes, 4)
+      const { call } = yield* run(Client)
+      const listed = Effect.map(
+        call(ListSchedules, { queue: "ticks" }),
+        ({ schedules }) => schedules[0]!
+      )
+      assert.match((yield* listed).pausedBecause!, /its job "a@.*" has crashed nodes/)
+      yield* call(SteerSchedule, { queue: "ticks", id: "a", action: "resume" })
+      assert.notProperty(yield* listed, "pausedBecause")
+    })
 )
 
 simulated("[WF101] schedules follow a group function that is new, or has changed", () =>

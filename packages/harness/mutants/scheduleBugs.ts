@@ -6,18 +6,18 @@ const jobs = "cluster/src/internal/jobs"
 export const scheduleBugs = {
   /** A runner advances a schedule, and only then adds the job. */
   jobAfterAdvance: bug("WF111", [
-    `${jobs}/scheduler.ts`,
-    "commit({ checks: [], operations, length: document.element.length })",
+    `${jobs}/occurrences.ts`,
+    "commit({ checks: [], operations, length: schedule.element.length })",
     "Effect.forEach(operations, (each) => commit({ checks: [], operations: [each], length: 0 }))"
   ]),
   /** Two runners may both add the job of one occurrence. */
   occurrenceUnfenced: bug(
     "WF111",
-    [`${jobs}/scheduler.ts`, "ifRev: rev,", ""],
+    [`${jobs}/occurrences.ts`, "if: isUnchanged,", ""],
     [
-      `${jobs}/scheduler.ts`,
+      `${jobs}/occurrences.ts`,
       "operationsOfOffer(offer)",
-      'operationsOfOffer(document.overlap === "allow" ? { ...offer, id: offer.id + Number(offer.at) } : offer)'
+      'operationsOfOffer(schedule.overlap === "allow" ? { ...offer, id: offer.id + Number(offer.at) } : offer)'
     ]
   ),
   /** An upsert computes the next time anew, although an occurrence is due. */

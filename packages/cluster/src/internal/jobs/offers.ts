@@ -23,6 +23,7 @@ import {
   isTransient,
   type Job,
   Jobs,
+  type Schedule,
   toJson
 } from "../storage/collections.ts"
 import { currentInstance, entityOfInstance, IsInActivity } from "../storage/currentWork.ts"
@@ -190,6 +191,7 @@ export type Offer = Parameters<PersistedQueueStore["Service"]["offer"]>[0] & {
   readonly at?: Date | undefined
   readonly debounce?: OfferOptions["debounce"]
   readonly occurrence?: Job["occurrence"]
+  readonly history?: Schedule["history"]
   readonly laneFields?: ReturnType<typeof laneFieldsOf> | undefined
 }
 
@@ -220,7 +222,7 @@ export const makeOperationsOfOffer = (
       ...laneFields,
       ...(offer.at && { at: offer.at }),
       ...(!isCustomId && { isAnonymous: true }),
-      ...(occurrence && { occurrence, isAnonymous: true }),
+      ...(occurrence && { occurrence, isAnonymous: true, ...offer.history }),
       ...(isCustomId && !name.startsWith(jobPrefix) && { idempotencyKey: yield* random.uuidV4() })
     }
     const { currentDate } = offer.at ? { currentDate: {} } : dueIn(delay ?? Duration.zero)

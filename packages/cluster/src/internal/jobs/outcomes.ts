@@ -34,7 +34,7 @@ import { successionOf } from "./debounce.ts"
 import { lacksRoom, noRoom, StillFull } from "./fullDatabase.ts"
 import { advance } from "./keys.ts"
 import { type Held, makeLeases } from "./leases.ts"
-import { pauseOf } from "./schedules.ts"
+import { afterCrashes } from "./schedules.ts"
 import { dueIn, earliestFirst, historyOf, itemOf } from "./stored.ts"
 
 export type TakeOptions = Parameters<PersistedQueue.PersistedQueueStore["Service"]["take"]>[0] &
@@ -200,11 +200,9 @@ const giveUp = Effect.fnUntraced(function* (
   // A check reads this from the log line and from the stored cause (SIM30).
   const isHandled = onFailed !== undefined && failure !== undefined && isDeliberate(failure)
   const andHandler = isHandled ? ", and is left to onFailed" : ""
-  // Each further occurrence would crash nodes again.
-  const isPoison = Poison.verdictOf(historyOf(job)) === "set aside"
-  const pauses = isPoison ? pauseOf(job, `its job ${JSON.stringify(id)} has crashed nodes`) : []
-  const andSchedule = pauses.length > 0 ? ", and its schedule is paused" : ""
-  const others = [...successionOf(job), ...pauses]
+  const isPaused = job.occurrence && Poison.verdictOf(historyOf(job)) === "set aside"
+  const andSchedule = isPaused ? ", and its schedule is paused" : ""
+  const others = [...successionOf(job), ...(failure ? [] : afterCrashes(job))]
   yield* log(
     `${what} failed permanently, until an operator retries it${andHandler}${andKey}${andSchedule}: ${cause}`
   )

@@ -3,7 +3,6 @@
  * A deletion that they have all missed is found when the schedule is next due.
  */
 import { Database } from "@distri/core/database/node/Database"
-import type { Found } from "@distri/core/database/protocol/Documents"
 import { rawOf } from "@distri/core/unstable/database/node/RawDatabase"
 import type { Change } from "@distri/store/watch/Change"
 import * as Arr from "effect/Array"
@@ -148,9 +147,7 @@ export const make = Effect.fnUntraced(function* (report: (error: Error) => Effec
       hasWork.openUnsafe()
     },
     /** Deletes the orphans among `due`, and returns the others. */
-    withoutOrphans: (due: ReadonlyArray<Found<Schedule>>) =>
-      Effect.map(check(due.map(({ document }) => document)), (orphans) =>
-        due.filter(({ document }) => !orphans.has(document._id))
-      )
+    withoutOrphans: (due: ReadonlyArray<Schedule>) =>
+      Effect.map(check(due), (orphans) => due.filter(({ _id }) => !orphans.has(_id)))
   }
 })

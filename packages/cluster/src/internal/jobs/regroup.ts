@@ -19,7 +19,10 @@ import { laneFieldsOf } from "./upkeep.ts"
 const { collection } = Schedules
 const operationsMax = 100
 
-/** Checks all schedules once, and then those that a node without the function writes. Runs until the scope closes. */
+/** Nodes of the previous release may write their groups until a deploy has ended. */
+const deployMax = "10 minutes"
+
+/** Checks all schedules at the start and after `deployMax`, and else those that a node without the function writes. Runs until the scope closes. */
 export const keepGrouped = Effect.fnUntraced(function* (
   name: string,
   groupOf: (element: unknown) => Effect.Effect<string | undefined>
@@ -56,17 +59,21 @@ export const keepGrouped = Effect.fnUntraced(function* (
   const pass = Effect.gen(function* () {
     yield* hasWork.await
     hasWork.closeUnsafe()
-    if (exists(database, collection)) {
-      const filter = { name, ...(!checksAll && { group: null }) }
+    const filter = { name, ...(!checksAll && { group: null }) }
+    checksAll = false
+    if (exists(database, collection))
       yield* readAll<Schedule>(documents, { collection, filter, sort: [["id", 1]] }).pipe(
         Stream.rechunk(operationsMax),
         Stream.runForEachArray(regroup)
       )
-    }
-    checksAll = false
   })
+  const checkAll = Effect.andThen(
+    Effect.sync(() => (checksAll = true)),
+    hasWork.open
+  )
+  yield* Effect.forkScoped(Effect.delay(checkAll, deployMax))
   yield* pass.pipe(
-    Effect.catch(() => hasWork.open),
+    Effect.catch(() => checkAll),
     Effect.andThen(Effect.sleep("1 second")),
     Effect.forever,
     Effect.forkScoped

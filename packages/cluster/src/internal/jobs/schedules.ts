@@ -1,4 +1,4 @@
-/** Changes and reads the schedules of a queue, in a mutation or a query (WF110). `scheduler.ts` adds their jobs. */
+/** Changes and reads the schedules of a queue, in a mutation or a query (WF110). `occurrences.ts` adds their jobs. */
 import { DbRead } from "@distri/core/functions/DbRead"
 import { DbWrite } from "@distri/core/functions/DbWrite"
 import { exactJson } from "@distri/core/rpc/codec/exactJson"
@@ -10,6 +10,7 @@ import * as Equal from "effect/Equal"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import * as Struct from "effect/Struct"
+import { verdictOf } from "../leases/pure/Poison.ts"
 import { type Job, Jobs, type Schedule, Schedules, toJson } from "../storage/collections.ts"
 import { dateOf, hashOf } from "../storage/envelopes.ts"
 import { writeAll } from "../storage/inMutation.ts"
@@ -18,7 +19,7 @@ import { laneFor, type Offer, warnIfUnconsumed } from "./offers.ts"
 import type { ScheduleInfo, ScheduleOptions, ScheduleQuery } from "./options.ts"
 import type { Policy } from "./policy.ts"
 import { runnerOfMutation } from "./runners.ts"
-import { dueIn } from "./stored.ts"
+import { dueIn, historyOf, itemOf } from "./stored.ts"
 import { timesOf, timingOf } from "./timing.ts"
 
 const { collection } = Schedules
@@ -31,7 +32,7 @@ export interface Definition {
 
 export type Action = "pause" | "resume" | "delete"
 
-const stateFields = ["isPaused", "pausedBecause", "at", "lastAt", "skipped"] as const
+const stateFields = ["isPaused", "pausedBecause", "at", "lastAt", "skipped", "history"] as const
 
 type Declared = Omit<Schedule, (typeof stateFields)[number]>
 
@@ -62,10 +63,15 @@ export const withdrawalOf = (schedules: ReadonlyArray<Schedule>): SingleOperatio
   return { _tag: "DeleteDocuments", collection: Jobs.collection, filter }
 }
 
-/** Gives the payload of `declared` to the latest job, if that waits for a worker that can read it. It would block all later ones. */
+/** Gives the payload of `declared` to the latest job, if that waits for a worker that can read it, and has stored no result. */
 const correctionOf = (stored: Schedule, declared: Declared): SingleOperation => {
   const { element, id, laneFields } = offerOf(declared, stored.lastAt!)
-  const $and = [{ state: "pending" }, { claim: null }, { waits: { $exists: true } }]
+  const $and = [
+    { state: "pending" },
+    { claim: null },
+    { waits: { $exists: true } },
+    { receipts: null }
+  ]
   return {
     _tag: "UpdateDocuments",
     collection: Jobs.collection,
@@ -75,14 +81,22 @@ const correctionOf = (stored: Schedule, declared: Declared): SingleOperation => 
   }
 }
 
-/** Pauses the schedule of `job`, if it has one, and tells its readers why. It is never refused. */
-export const pauseOf = (
-  { name, occurrence }: Job,
-  pausedBecause: string
-): Array<SingleOperation> => {
-  if (occurrence === undefined) return []
-  const filter = { _id: hashOf(name!, occurrence.schedule) }
-  return [{ _tag: "UpdateDocuments", collection, filter, set: { isPaused: true, pausedBecause } }]
+/**
+ * The writes for the schedule of a job that has failed by crashes. They are never refused. Each further occurrence of a
+ * poison job would crash nodes again. A job with few attempts ends before that is proven, so the next one continues.
+ */
+export const afterCrashes = (job: Job): ReadonlyArray<SingleOperation> => {
+  if (job.occurrence === undefined) return []
+  const history = historyOf(job)
+  const set =
+    verdictOf(history) === "set aside"
+      ? {
+          isPaused: true,
+          pausedBecause: `its job ${JSON.stringify(itemOf(job).id)} has crashed nodes`
+        }
+      : { history: { deliveries: history.crashes, strikes: history.strikes } }
+  const filter = { _id: hashOf(job.name!, job.occurrence.schedule) }
+  return [{ _tag: "UpdateDocuments", collection, filter, set }]
 }
 
 /** Never the time of an earlier job, even if this node's clock is behind. */

@@ -79,8 +79,11 @@ export const timesOf = (timing: Timing): Times => {
     },
     latest: (ms) => {
       const ofSecond = Math.floor(ms / 1000)
-      if (ofSecond !== latest.ofSecond)
+      if (ofSecond !== latest.ofSecond) {
         latest = { ofSecond, ms: Cron.prev(cron, ofSecond * 1000 + 1).getTime() }
+        // A time that was left out may have run since.
+        while (times.after(latest.ms) <= ms) latest.ms = times.after(latest.ms)
+      }
       return latest.ms
     }
   }

@@ -235,7 +235,9 @@ export class Schedules extends Collection.make(`${prefix}schedules`, {
     /** The planned time of the latest job. */
     lastAt: optional(Schema.Date),
     /** How many occurrences were skipped since that job, because it was still open. */
-    skipped: optional(Schema.Number)
+    skipped: optional(Schema.Number),
+    /** The crashes that have used up the attempts of a job. The next job starts with them. */
+    history: optional(Schema.Struct({ deliveries: Schema.Number, strikes: Schema.Number }))
   }),
   indexes: [
     { name: "due", keys: ["isPaused", "at"] },

@@ -1,0 +1,167 @@
+/**
+ * Adds a job for the occurrence of each due schedule (WF111). One commit adds the job and advances its schedule, on
+ * condition that the schedule is still due at that time. So any runner may do it, and no crash or race loses or doubles one.
+ */
+import type { Database } from "@distri/core/database/node/Database"
+import type { Operators, SingleOperation } from "@distri/store/command/Command"
+import * as Effect from "effect/Effect"
+import * as Equal from "effect/Equal"
+import * as Predicate from "effect/Predicate"
+import * as Result from "effect/Result"
+import {
+  fromLocalReplica,
+  isObsolete,
+  type Job,
+  Jobs,
+  type Schedule,
+  Schedules
+} from "../storage/collections.ts"
+import { dateOf, hashOf } from "../storage/envelopes.ts"
+import type { Commit } from "../storage/groupCommit.ts"
+import { noRoom } from "./fullDatabase.ts"
+import type { Offer, OperationsOfOffer } from "./offers.ts"
+import * as Occurrence from "./pure/Occurrence.ts"
+import { elementOf, lastJobOf, offerOf } from "./schedules.ts"
+import { itemOf } from "./stored.ts"
+import { timesOf } from "./timing.ts"
+
+const { collection } = Schedules
+const skippedQuietlyMax = 3
+
+interface Parts {
+  readonly database: Database["Service"]
+  readonly commit: Commit
+  readonly operationsOfOffer: OperationsOfOffer
+}
+
+const readJobs = Effect.fnUntraced(function* (
+  { getAll }: Database["Service"],
+  ids: ReadonlyArray<string | undefined>
+) {
+  const wanted = ids.filter(Predicate.isNotUndefined)
+  const found = wanted.length === 0 ? [] : yield* getAll(Jobs.collection, wanted, fromLocalReplica)
+  return new Map(
+    wanted.map((id, at) => [id as string | undefined, found[at]?.document as Job | undefined])
+  )
+})
+
+interface Plan {
+  readonly schedule: Schedule
+  /** Undefined if this node cannot compute the times. */
+  readonly step: Occurrence.Step | undefined
+  readonly offer?: Offer
+  /** The previous job, if the new one replaces it. */
+  readonly outdated?: Job | undefined
+}
+
+/** No worker can read the job, and its schedule has got another payload since. It would block all later occurrences. */
+const isOutdated = (job: Job, schedule: Schedule) =>
+  job.waits !== undefined &&
+  job.cause !== noRoom &&
+  job.claim === undefined &&
+  !Equal.equals(itemOf(job).element, elementOf(schedule))
+
+const planOf = (schedule: Schedule, previous: Job | undefined, nowMs: number): Plan => {
+  const open = previous?.state === "pending" ? previous : undefined
+  const outdated = open && isOutdated(open, schedule) ? open : undefined
+  const input = {
+    ...schedule,
+    dueMs: schedule.at.getTime(),
+    nowMs,
+    isPreviousOpen: open !== outdated
+  }
+  const step = Result.getOrUndefined(
+    Result.try(() => Occurrence.step(timesOf(schedule.timing), input))
+  )
+  if (step?.plannedMs === undefined) return { schedule, step }
+  // Not at its planned time, because a late occurrence must not get ahead of the jobs that wait.
+  const offer = {
+    ...offerOf(schedule, dateOf(step.plannedMs)),
+    at: dateOf(nowMs),
+    history: schedule.history
+  }
+  return { schedule, step, offer, outdated }
+}
+
+/** Returns for each schedule whether this runner has advanced it. */
+export const fire = Effect.fnUntraced(function* (
+  parts: Parts,
+  due: ReadonlyArray<Schedule>,
+  nowMs: number
+) {
+  const lastJobs = due.map((schedule) =>
+    schedule.overlap === "skip" ? lastJobOf(schedule) : undefined
+  )
+  const previous = yield* readJobs(parts.database, lastJobs)
+  const plans = due.map((schedule, at) => planOf(schedule, previous.get(lastJobs[at]), nowMs))
+  // A schedule that was deleted and created again may have added this job before.
+  const jobIds = plans.map(({ offer }) => offer && hashOf(offer.name, offer.id))
+  const existing = yield* readJobs(parts.database, jobIds)
+  return yield* Effect.forEach(
+    plans,
+    (plan, at) => advance(parts, plan, existing.get(jobIds[at]) !== undefined),
+    { concurrency: "unbounded" }
+  )
+})
+
+const advance = Effect.fnUntraced(function* (
+  { commit, database, operationsOfOffer }: Parts,
+  { offer, outdated, schedule, step }: Plan,
+  hasJob: boolean
+) {
+  // Not `ifRev`, because frequent upserts of the payload would then win every race.
+  const isUnchanged = { at: schedule.at, isPaused: false, timing: schedule.timing }
+  const update = (changes: Operators, ...additions: ReadonlyArray<SingleOperation>) => {
+    const operations: Array<SingleOperation> = [
+      { _tag: "UpdateDocument", collection, id: schedule._id, if: isUnchanged, ...changes },
+      ...additions
+    ]
+    return commit({ checks: [], operations, length: schedule.element.length }).pipe(
+      Effect.as(true),
+      Effect.catchIf(isObsolete, () => Effect.succeed(false))
+    )
+  }
+  const subject = () => `the schedule ${JSON.stringify(schedule.id)} of the queue ${schedule.name}`
+  // A schedule that stayed due would hold up all others.
+  const pause = (pausedBecause: string) =>
+    Effect.tap(update({ set: { isPaused: true, pausedBecause } }), (isWon) =>
+      isWon
+        ? Effect.logError(
+            `${subject()} is paused, because ${pausedBecause}; fix that, and resume it`
+          )
+        : Effect.void
+    )
+  if (step === undefined)
+    return yield* pause(
+      `a node cannot compute the times of ${JSON.stringify(schedule.timing)}, and may need a newer runtime`
+    )
+  const at = dateOf(step.nextMs)
+  if (offer === undefined) {
+    if (schedule.skipped === skippedQuietlyMax)
+      database.host!.warn(
+        "skipped occurrences",
+        schedule.name,
+        () =>
+          `${subject()} keeps skipping occurrences, because its latest job has not ended; see distri queues list ${schedule.name}`
+      )
+    return yield* update({ set: { at }, inc: { skipped: 1 } })
+  }
+  const changes = {
+    set: { at, lastAt: offer.occurrence!.at },
+    unset: ["skipped", ...(offer.history ? ["history"] : [])]
+  }
+  const deletions: ReadonlyArray<SingleOperation> = outdated
+    ? [
+        {
+          _tag: "DeleteDocument",
+          collection: Jobs.collection,
+          id: outdated._id,
+          if: { claim: null }
+        }
+      ]
+    : []
+  return yield* (hasJob ? Effect.succeed([]) : operationsOfOffer(offer)).pipe(
+    Effect.flatMap((additions) => update(changes, ...deletions, ...additions)),
+    Effect.catchTag("MessageTooLarge", ({ message }) => pause(message))
+  )
+})
