@@ -271,8 +271,10 @@ const schedulesOf = (definition: Schedules.Definition) => {
     unschedule: steer("unschedule", "delete"),
     pauseSchedule: steer("pauseSchedule", "pause"),
     resumeSchedule: steer("resumeSchedule", "resume"),
-    getSchedule: (id: unknown) => Schedules.get(definition, checkId("getSchedule", id)),
-    listSchedules: (query: ScheduleQuery = {}) => {
+    getSchedule: witnessed("db", `${name}.getSchedule`, (id: unknown) =>
+      Schedules.get(definition, checkId("getSchedule", id))
+    ),
+    listSchedules: witnessed("db", `${name}.listSchedules`, (query: ScheduleQuery = {}) => {
       checkScheduleQuery(query)
       if (!("group" in query)) return Schedules.list(definition, query)
       if (policy.groupOf === undefined)
@@ -282,7 +284,7 @@ const schedulesOf = (definition: Schedules.Definition) => {
       // An undefined tenant must not list the schedules of all.
       const group = Policy.checkGroup(name, "the group of listSchedules", query.group)
       return Schedules.list(definition, { ...query, group })
-    }
+    })
   }
 }
 
@@ -387,6 +389,7 @@ const checkSchedule = Options.checker<ScheduleOptions>(
     overlap: Options.oneOf("skip", "allow"),
     catchUp: Options.oneOf("once", "all"),
     owner: (value) =>
+      value === null ||
       (Predicate.isObject(value) &&
         Predicate.hasProperty(value["collection"], "collection") &&
         typeof value["id"] === "string") ||

@@ -1,7 +1,7 @@
 /** Schedules through deploys, changes of the clocks, and payloads that cannot run. */
 import { Client, Database, ListSchedules, SteerSchedule } from "@distri/core"
 import { assert, it } from "@effect/vitest"
-import { DateTime, Effect, Latch, Layer, Option, Schema } from "effect"
+import { Array, Clock, DateTime, Effect, Latch, Layer, Option, Schema } from "effect"
 import { simulated } from "../../harness/simulated.ts"
 import { Queue, transact } from "../src/index.ts"
 import { timesOf } from "../src/internal/jobs/timing.ts"
@@ -57,10 +57,15 @@ simulated("[WF111] a payload that fits no job is refused, or pauses only its own
 
 simulated("[WF111] an upsert corrects the job that this release cannot decode", () =>
   Effect.gen(function* () {
-    const { log, mutate, runs } = yield* startWith()
+    const { listed, log, mutate, runs } = yield* startWith()
     yield* mutate(Queue.make("ticks", Schema.Int).schedule("a", 1, everySecond))
     yield* until(() => /"a" .* keeps skipping occurrences/.test(log()))
     assert.isEmpty(runs)
+    yield* mutate(Ticks.schedule("b", "b", { every: "300 days" }))
+    assert.deepEqual(
+      (yield* listed).map(({ isUnreadable }) => isUnreadable),
+      [true, undefined]
+    )
     yield* mutate(Ticks.schedule("a", "one", everySecond))
     yield* Effect.sleep(2500)
     assert.isAtLeast(runs.length, 3)
@@ -131,6 +136,26 @@ simulated.each([1, 10])(
       yield* call(SteerSchedule, { queue: "ticks", id: "a", action: "resume" })
       assert.notProperty(yield* listed, "pausedBecause")
     })
+)
+
+simulated("[WF112] a burst does not hold up a frequent schedule", () =>
+  Effect.gen(function* () {
+    const { documents, mutate, runs } = yield* startWith()
+    const others = Queue.make("others", Schema.Int)
+    const { read } = documents
+    // Each pass takes 0.3 s, and so the burst takes longer than this test.
+    const slow: typeof read = (query, options) =>
+      query.collection === Schedules.collection && query.filter?.["at"]
+        ? Effect.delay(read(query, { ...options, limit: 8 }), 300)
+        : read(query, options)
+    Object.assign(documents, { read: slow })
+    const cron = `${dateOf((yield* Clock.currentTimeMillis) + 2000).getUTCSeconds()} * * * * *`
+    yield* mutate(
+      Effect.forEach(Array.range(1, 200), (n) => others.schedule(`${n}`, n, { cron, zone: "UTC" }))
+    )
+    yield* Effect.andThen(mutate(Ticks.schedule("a", "a", everySecond)), Effect.sleep("8 seconds"))
+    assert.isAtLeast(runs.length, 7)
+  })
 )
 
 simulated("[WF101] schedules follow a group function that is new, or has changed", () =>

@@ -151,7 +151,13 @@ simulated(
     Effect.gen(function* () {
       const { ids, mutate, onNode } = yield* startTicks()
       const cases = [
-        [{ cron: "0 25 * * *", zone: "UTC" }, /^cron: the cron expression is invalid/],
+        [
+          { cron: "0 25 * * *", zone: "UTC" },
+          /^cron: .* invalid: the hour cannot be "25"; write \*, 0 to 23/
+        ],
+        [{ cron: "0 0 9 * * SAT-SUN", zone: "UTC" }, /the weekday cannot be "SAT-SUN"/],
+        [{ cron: "0 9, 17 * * *", zone: "UTC" }, /spaces only between them/],
+        [{ cron: "@daily", zone: "BST" }, /^zone: the abbreviation "BST"/],
         [{ cron: "*/0 * * * *", zone: "UTC" }, /^cron: /],
         [{ cron: "", zone: "UTC" }, /^cron: /],
         [{ cron: "0 0 30 2 *", zone: "Europe/Berlin" }, /^cron: .*no year has that day/],
@@ -193,12 +199,21 @@ simulated("[WF113] a schedule ends with its owner, unless that is added again", 
       Effect.andThen(db(Customers).add({ _id, email: "" }), schedule(_id))
     yield* Effect.flip(mutate(schedule("a")))
     assert.match(log(), /owner .* is not in customers/)
-    yield* mutate(Effect.forEach(["a", "b", "c"], add))
+    yield* mutate(Effect.forEach(["a", "b", "c", "d"], add))
+    assert.isTrue(yield* mutate(Ticks.schedule("a", "a", { cron: "@Yearly", zone: "utc" })))
+    yield* mutate(Ticks.schedule("d", "d", { every: "300 days", owner: null }))
     yield* mutate(
-      Effect.asVoid(Effect.all([db(Customers).delete("a"), db(Customers).delete("b"), add("b")]))
+      Effect.asVoid(
+        Effect.all([
+          db(Customers).delete("d"),
+          db(Customers).delete("a"),
+          db(Customers).delete("b"),
+          add("b")
+        ])
+      )
     )
     yield* Effect.sleep("2 seconds")
-    assert.deepEqual(yield* ids, ["b", "c"])
+    assert.deepEqual(yield* ids, ["b", "c", "d"])
   })
 )
 
@@ -224,6 +239,7 @@ simulated("[WF114] an operator lists, pauses, resumes and deletes schedules", ()
       cron: "0 6 * * *"
     })
     assert.equal(total, 2)
+    assert.equal((yield* call(ListSchedules, { queue, group: "b" })).total, 1)
     const rest = yield* call(ListSchedules, { queue, cursor: next! })
     assert.deepEqual(
       rest.schedules.map(({ id, nextAt }) => [id, nextAt!.getUTCHours()]),

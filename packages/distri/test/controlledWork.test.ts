@@ -3,7 +3,7 @@
 import { App } from "@distri/app"
 import { BetterAuth } from "@distri/better-auth"
 import { ClusterDistri, Queue } from "@distri/cluster"
-import { asSystem, Collection, db, Mutation, Service, User } from "@distri/core"
+import { asSystem, Collection, db, Mutation, Query, Service, User } from "@distri/core"
 import { checkSeed } from "@distri/simulation/app/check"
 import { assert, it } from "@effect/vitest"
 import { Effect, Schema } from "effect"
@@ -27,6 +27,8 @@ class Debounce extends Mutation.make("Debounce", ofOrg) {}
 class Reschedule extends Mutation.make("Reschedule", ofOrg) {}
 class Unschedule extends Mutation.make("Unschedule", ofOrg) {}
 class PauseSchedule extends Mutation.make("PauseSchedule", ofOrg) {}
+class PauseMissing extends Mutation.make("PauseMissing", ofOrg) {}
+class List extends Query.make("List", { ...ofOrg, success: Schema.Int }) {}
 class PauseAll extends Mutation.make("PauseAll", ofOrg) {}
 class Refused extends Mutation.make("Refused", { ...ofOrg, error: Text }) {}
 class Approve extends Service.make("Approve", ofOrg) {}
@@ -58,6 +60,8 @@ const app = App.make({
     Reschedule,
     Unschedule,
     PauseSchedule,
+    PauseMissing,
+    List,
     PauseGroup,
     PauseAll,
     Refused,
@@ -87,6 +91,10 @@ const app = App.make({
     Reschedule.toLayer(({ orgId }) => Effect.asVoid(schedule(orgId, 9000))),
     Unschedule.toLayer(({ orgId }) => Effect.asVoid(Reports.unschedule(`of-${orgId}`))),
     PauseSchedule.toLayer(({ orgId }) => Effect.asVoid(Reports.pauseSchedule(`of-${orgId}`))),
+    PauseMissing.toLayer(({ orgId }) => Effect.asVoid(Reports.pauseSchedule(`${orgId}/weekly`))),
+    List.toLayer(({ orgId }) =>
+      Effect.map(Reports.listSchedules({ group: orgId }), (all) => all.length)
+    ),
     PauseGroup.toLayer(({ orgId }) => Effect.asVoid(Reports.pauseGroup(orgId))),
     PauseAll.toLayer(() => Effect.asVoid(Reports.pause())),
     Refused.toLayer(({ orgId }) => Effect.andThen(Reports.withdraw(orgId), Effect.fail("no"))),
@@ -117,6 +125,8 @@ it.live.each([
   ["Reschedule", [], ["Reschedule controls reports"]],
   ["Unschedule", [], ["Unschedule controls reports"]],
   ["PauseSchedule", [], ["PauseSchedule controls reports"]],
+  ["PauseMissing", [], ["PauseMissing controls reports"]],
+  ["List", [], ["List controls reports"]],
   ["PauseGroup", [], ["PauseGroup controls reports"]],
   ["PauseAll", ["PauseAll controls reports"], ["PauseAll controls reports"]],
   ["Refused", [], []],

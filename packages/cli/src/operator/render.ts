@@ -279,7 +279,9 @@ export const scheduleColumns = (
   NEXT: ({ nextAt }) => (nextAt ? relativeTime(nextAt, nowMs) : "paused"),
   LAST: ({ lastAt }) => (lastAt ? relativeTime(lastAt, nowMs) : "-"),
   ...columnIfAny("SKIPPED", all, ({ skipped }) => skipped || undefined),
-  ...columnIfAny("PAUSED BECAUSE", all, ({ pausedBecause }) => pausedBecause),
+  ...columnIfAny("PROBLEM", all, ({ isUnreadable, pausedBecause }) =>
+    isUnreadable ? "its payload does not match the schema; call schedule again" : pausedBecause
+  ),
   PAYLOAD: payloadCell
 })
 

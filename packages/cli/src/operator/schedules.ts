@@ -3,7 +3,7 @@ import { Client, ListSchedules, SteerSchedule } from "@distri/core"
 import * as Command from "effect/cli/Command"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
-import { argument } from "../Flags.ts"
+import { argument, textFlag } from "../Flags.ts"
 import { describe, report } from "../Output.ts"
 import * as Operator from "./Operator.ts"
 import * as render from "./render.ts"
@@ -12,17 +12,22 @@ const queueArgument = argument("QUEUE", "The name of the queue")
 
 const list = Command.make(
   "list",
-  { queue: queueArgument, limit: Operator.limitFlag("schedules") },
-  Effect.fnUntraced(function* ({ limit, queue }) {
+  {
+    queue: queueArgument,
+    group: textFlag("group", "GROUP", "Only the schedules of this group"),
+    limit: Operator.limitFlag("schedules")
+  },
+  Effect.fnUntraced(function* ({ group, limit, queue }) {
+    const query = { queue, ...(group !== undefined && { group }) }
     const [{ call }, nowMs] = [yield* Client, yield* Clock.currentTimeMillis]
     yield* Operator.reportList({
       what: "schedules",
       limit,
-      total: Effect.map(call(ListSchedules, { queue, limit: 1 }), ({ total }) => total),
+      total: Effect.map(call(ListSchedules, { ...query, limit: 1 }), ({ total }) => total),
       items: (count) =>
         Operator.paginate(count, (page) =>
           Effect.map(
-            call(ListSchedules, { queue, ...page }),
+            call(ListSchedules, { ...query, ...page }),
             ({ next, schedules }) => [schedules, next] as const
           )
         ),

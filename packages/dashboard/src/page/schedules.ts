@@ -11,9 +11,15 @@ type Schedule = Json<JobSchedule>
 const timingOf = ({ cron, everyMs, zone }: Schedule) =>
   everyMs === undefined ? `${cron} (${zone})` : `every ${number(everyMs / 1000)} s`
 
+const problemOf = ({ isUnreadable, pausedBecause }: Schedule) => {
+  const cause = isUnreadable ? "its payload does not match the schema" : pausedBecause
+  return cause === undefined ? {} : { cause }
+}
+
 export class SchedulesPanel implements Panel {
   readonly #listing: Listing<{
     readonly schedules: ReadonlyArray<Schedule>
+    readonly total: number
     readonly next?: string
   }>
   readonly #actions = new Actions(() => this.#listing.load())
@@ -29,16 +35,19 @@ export class SchedulesPanel implements Panel {
         labelled("When", timingOf(schedule)),
         labelled("Next", schedule.nextAt ? dateTime(schedule.nextAt) : "paused"),
         labelled("Skipped", number(schedule.skipped)),
-        gistCell(schedule)
+        gistCell({ ...schedule, ...problemOf(schedule) })
       ])
     return [
-      ...this.#listing.view(({ schedules }) =>
+      ...this.#listing.view(({ schedules, total }) =>
         schedules.length === 0
           ? h("p", {}, "There are no schedules.")
           : h(
               "div",
-              { class: "jobs" },
-              table(["Schedule", "When", "Next", "Skipped", "Payload"], schedules.flatMap(rowOf))
+              { class: "jobs schedules" },
+              table(
+                [`Schedule (${number(total)} in all)`, "When", "Next", "Skipped", "Payload"],
+                schedules.flatMap(rowOf)
+              )
             )
       ),
       this.#actions.outcome()

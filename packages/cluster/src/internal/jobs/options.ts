@@ -101,7 +101,10 @@ export interface FailedJobInfo extends JobInfo {
 /** Give either `cron` and `zone`, or `every`. @category configuration */
 export type ScheduleOptions = (
   | {
-      /** Minute, hour, day, month and weekday, such as `"0 6 * * *"`. A sixth field in front gives the second. */
+      /**
+       * Minute, hour, day, month and weekday, such as `"0 6 * * MON-FRI"`, with lists, ranges and steps.
+       * A sixth field in front gives the second. `@hourly`, `@daily`, `@weekly`, `@monthly` and `@yearly` work too.
+       */
       readonly cron: string
       /** Such as `"UTC"` or `"Europe/Berlin"`. */
       readonly zone: string
@@ -118,8 +121,8 @@ export type ScheduleOptions = (
   readonly overlap?: "skip" | "allow" | undefined
   /** After an outage, runs only the latest missed occurrence (default), or all. `"all"` needs `overlap: "allow"`. */
   readonly catchUp?: "once" | "all" | undefined
-  /** A document that exists. The schedule is deleted after this document is. */
-  readonly owner?: { readonly collection: Collection.Any; readonly id: string } | undefined
+  /** A document that exists. The schedule is deleted after this document is. An update keeps the owner, unless this is null. */
+  readonly owner?: { readonly collection: Collection.Any; readonly id: string } | null | undefined
   readonly priority?: OfferOptions["priority"]
 }
 

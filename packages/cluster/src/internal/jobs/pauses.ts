@@ -15,7 +15,7 @@ export const setPaused = Effect.fnUntraced(function* (
   const write = Context.getOrUndefined(yield* Effect.context<never>(), DbWrite)
   if (write === undefined)
     return yield* refuse(
-      `only a mutation can pause or resume the queue ${name}; do that there, in a consumer, or in a block of transact`
+      `only a mutation can pause or resume the queue ${name}; do that there, in an event consumer, or in a block of transact`
     )
   if ((yield* isPaused(name, group)) === isWanted) return false
   const pause = pauseOf(name, group)

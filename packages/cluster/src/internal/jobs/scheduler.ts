@@ -48,13 +48,18 @@ const report = ({ host }: Database["Service"], error: Error) => {
   return WriteHold.unlessHeld(host, warning)
 }
 
-const readDue = ({ documents }: Database["Service"], limit: number, untilMs?: number) => {
+const readDue = (
+  { documents }: Database["Service"],
+  limit: number,
+  untilMs?: number,
+  order: 1 | -1 = 1
+) => {
   const filter = {
     isPaused: false,
     ...(untilMs !== undefined && { at: { $lte: dateOf(untilMs) } })
   }
   const reading = documents.read(
-    { collection, filter, sort: [["at", 1]] },
+    { collection, filter, sort: [["at", order]] },
     { ...fromLocalReplica, limit }
   )
   return Effect.map(reading, ({ found }) => found.map(({ document }) => document as Schedule))
@@ -74,6 +79,8 @@ export const start = Effect.fnUntraced(function* (
   let sleepsUntilMs = Infinity
   /** The most schedules in one pass. It grows while this runner wins, and is 0 while it stands by. */
   let pageSize = 0
+  /** In a backlog, every other pass takes the latest due schedules, so that a burst does not hold up the frequent ones. */
+  let order: 1 | -1 = 1
   let watched = { id: "", dueMs: 0, untilMs: 0 }
   // Log time has leapt, or changes were missed.
   view.listeners.add((name) => void (name === undefined && changed.openUnsafe()))
@@ -105,9 +112,9 @@ export const start = Effect.fnUntraced(function* (
     // A replica that is behind would take a job for open that has ended.
     yield* database.barrier
     const nowMs = clock.now()
-    const due = yield* owners.withoutOrphans(
-      yield* readDue(database, Math.max(pageSizeMin, pageSize), nowMs)
-    )
+    const page = yield* readDue(database, Math.max(pageSizeMin, pageSize), nowMs, order)
+    order = order === 1 && page.length >= pageSizeMin ? -1 : 1
+    const due = yield* owners.withoutOrphans(page)
     const wins = (yield* fire(parts, due, nowMs)).filter((isWon) => isWon).length
     pageSize = 2 * wins < due.length ? 0 : Math.min(8 * pageSize + pageSizeMin, idsPerFilterMax)
     return 0

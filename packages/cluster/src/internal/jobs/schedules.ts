@@ -123,7 +123,7 @@ const writerFor = (name: string) =>
     Option.isSome(write)
       ? Effect.succeed(write.value)
       : refuse(
-          `only a mutation can change a schedule of the queue ${name}; do that there, in a consumer, or in a block of transact`
+          `only a mutation can change a schedule of the queue ${name}; do that there, in an event consumer, or in a block of transact`
         )
   )
 
@@ -167,6 +167,7 @@ export const upsert = Effect.fnUntraced(function* (
     Effect.flatMap((json) => toJson(`an element of the queue ${name}`, [json])),
     Effect.orDie
   )
+  const [stored, nowMs] = [yield* find(name, id), yield* Clock.currentTimeMillis]
   const declared = {
     _id,
     name,
@@ -176,9 +177,10 @@ export const upsert = Effect.fnUntraced(function* (
     overlap: options.overlap ?? "skip",
     catchUp: options.catchUp ?? "once",
     ...laneFor(name, policy, value, priority),
+    // An edit that leaves the owner out must not let the schedule outlive it.
+    ...(stored && owner === undefined && Struct.pick(stored, ["ownerCollection", "ownerId"])),
     ...(owner && { ownerCollection: owner.collection.collection, ownerId: owner.id })
   }
-  const [stored, nowMs] = [yield* find(name, id), yield* Clock.currentTimeMillis]
   if (stored && Equal.equals(Struct.omit(stored, stateFields), declared)) return false
   // An occurrence that is due already is not lost to a new timing.
   const keepsTime = stored && (Equal.equals(stored.timing, timing) || stored.at.getTime() <= nowMs)

@@ -35,28 +35,52 @@ export const timingOf = (
       )
     return Effect.succeed({ everyMs, offsetMs: Number.parseInt(hash.slice(0, 12), 16) % everyMs })
   }
+  const advice = `use "UTC", or a name such as "Europe/Berlin"`
   if (typeof zone !== "string" || Option.isNone(DateTime.zoneFromString(zone)))
-    return invalid(
-      "zone",
-      `${JSON.stringify(zone)} is not a time zone; use "UTC", or a name such as "Europe/Berlin"`
-    )
-  const issue = issueOf(String(cron))
-  if (issue === undefined) return Effect.succeed({ cron: String(cron).trim(), zone })
-  return invalid(
-    "cron",
-    `the cron expression is invalid: ${issue}; write minute, hour, day, month and weekday, such as "0 6 * * *" for 6:00 each day`
-  )
+    return invalid("zone", `${JSON.stringify(zone)} is not a time zone; ${advice}`)
+  // The runtime takes "BST" for Bangladesh.
+  if (/^(?!utc|gmt)[a-z]{3}$/i.test(zone))
+    return invalid("zone", `the abbreviation "${zone}" may mean several time zones; ${advice}`)
+  const text = String(cron).trim()
+  const expression = macros.get(text.toLowerCase()) ?? text
+  const issue = issueOf(expression)
+  if (issue === undefined) return Effect.succeed({ cron: expression, zone })
+  return invalid("cron", `the cron expression is invalid: ${issue}`)
 }
+
+const macros = new Map([
+  ["@hourly", "0 * * * *"],
+  ["@daily", "0 0 * * *"],
+  ["@weekly", "0 0 * * 0"],
+  ["@monthly", "0 0 1 * *"],
+  ["@yearly", "0 0 1 1 *"]
+])
+
+const fields = [
+  ["second", "0 to 59", "0-30"],
+  ["minute", "0 to 59", "0-30"],
+  ["hour", "0 to 23", "9-17"],
+  ["day", "1 to 31", "1-15"],
+  ["month", "1 to 12 or JAN to DEC", "JAN-MAR"],
+  ["weekday", "0 to 7 or SUN to SAT", "MON-FRI"]
+] as const
 
 const issueOf = (expression: string): string | undefined => {
   if (expression.length > expressionMaxLength)
     return `it has more than ${expressionMaxLength} characters`
   // The search for a day that never comes is much slower in other zones.
   const parsed = Cron.parse(expression, "UTC")
-  if (Result.isFailure(parsed)) return parsed.failure.message
-  return Result.isFailure(Result.try(() => Cron.next(parsed.success, 0)))
-    ? "no year has that day"
-    : undefined
+  if (Result.isSuccess(parsed))
+    return Result.isFailure(Result.try(() => Cron.next(parsed.success, 0)))
+      ? "no year has that day"
+      : undefined
+  const parts = expression.split(/\s+/)
+  const alone = (at: number) => parts.map((part, each) => (each === at ? part : "*")).join(" ")
+  const wrong = parts.findIndex((_, at) => Result.isFailure(Cron.parse(alone(at), "UTC")))
+  if (parts.length < 5 || parts.length > 6 || wrong === -1 || /,(\s|$)|\s,/.test(expression))
+    return `write minute, hour, day, month and weekday, with spaces only between them, such as "0 6,18 * * *"`
+  const [name, values, range] = fields.slice(-parts.length)[wrong]!
+  return `the ${name} cannot be ${JSON.stringify(parts[wrong])}; write *, ${values}, an ascending range such as ${range}, a list with commas, or a step such as */2`
 }
 
 const cached = new Map<string, Times>()

@@ -11,7 +11,7 @@ import type { Offer } from "./offers.ts"
 export const needsMutation = (verb: "withdraw" | "replace" | "debounce", name: string) =>
   Effect.die(
     new Error(
-      `only a mutation can ${verb} a job of the queue ${name}; do that there, in a consumer, or in a block of transact`
+      `only a mutation can ${verb} a job of the queue ${name}; do that there, in an event consumer, or in a block of transact`
     )
   )
 

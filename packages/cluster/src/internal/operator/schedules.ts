@@ -1,10 +1,13 @@
 /** Lists, pauses, resumes and deletes schedules for an operator (WF114). */
 import type { ListSchedules, SteerSchedule } from "@distri/core/cloud/workflows/WorkflowServices"
 import { Database } from "@distri/core/database/node/Database"
+import { exactJson } from "@distri/core/rpc/codec/exactJson"
 import { Masker } from "@distri/core/unstable/cloud/internal/failures/Masker"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
 import type * as Rpc from "effect/rpc/Rpc"
+import * as Schema from "effect/Schema"
 import { describe, elementOf, queryOf, writesOf } from "../jobs/schedules.ts"
 import {
   exists,
@@ -19,6 +22,22 @@ import { defaultLimit, didYouMean, findSimilar, notFound } from "../storage/look
 import type { Parts } from "./parts.ts"
 
 const { collection } = Schedules
+
+const show = Effect.fnUntraced(function* (stored: Schedule, schema: Schema.Top | undefined) {
+  const element = elementOf(stored)
+  const decoded =
+    schema &&
+    (yield* Effect.exit(
+      Schema.decodeUnknownEffect(exactJson(schema as Schema.Codec<unknown>))(element)
+    ))
+  return {
+    queue: stored.name,
+    ...describe(stored),
+    // A defect may only mean that the schema needs a service.
+    ...(decoded && Exit.hasFails(decoded) && { isUnreadable: true }),
+    payload: asText(element ?? null, new Masker(), schema)
+  }
+})
 
 export const make = Effect.fnUntraced(function* ({ queueSchemas }: Parts) {
   const database = yield* Database
@@ -69,21 +88,19 @@ export const make = Effect.fnUntraced(function* ({ queueSchemas }: Parts) {
     ),
     list: Effect.fnUntraced(function* ({
       cursor,
+      group,
       limit = defaultLimit,
       queue
     }: Rpc.Payload<typeof ListSchedules>) {
       if (!exists(database, collection)) return { schedules: [], total: 0 }
-      const { found, next } = yield* documents.read(queryOf(queue, { after: cursor }), { limit })
-      const schedules = found.map(({ document }) => ({
-        queue,
-        ...describe(document as Schedule),
-        payload: asText(
-          elementOf(document as Schedule) ?? null,
-          new Masker(),
-          queueSchemas.get(queue)
-        )
-      }))
-      const total = yield* documents.count(collection, { name: queue })
+      const ofGroup = group === undefined ? {} : { group }
+      const { found, next } = yield* documents.read(queryOf(queue, { ...ofGroup, after: cursor }), {
+        limit
+      })
+      const schedules = yield* Effect.forEach(found, ({ document }) =>
+        show(document as Schedule, queueSchemas.get(queue))
+      )
+      const total = yield* documents.count(collection, { name: queue, ...ofGroup })
       return { schedules, total, ...(next !== undefined && { next: schedules.at(-1)!.id }) }
     }),
     steer: (order: Rpc.Payload<typeof SteerSchedule>) =>

@@ -138,6 +138,8 @@ export const JobSchedule = Schema.Struct({
   isPaused: Schema.Boolean,
   /** Set if Distri has paused it, for example because its job crashes nodes. */
   pausedBecause: optional(Schema.String),
+  /** Its payload does not match the schema of the answering node, so its jobs would wait. */
+  isUnreadable: optional(Schema.Boolean),
   nextAt: optional(Schema.Date),
   /** The planned time of its latest job. */
   lastAt: optional(Schema.Date),

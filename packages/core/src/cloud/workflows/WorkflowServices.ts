@@ -163,7 +163,7 @@ export class FindGroup extends Service.make("distri/FindGroup", {
 /** Lists the schedules of a queue in the order of their ids. `total` counts all pages. @category protocols */
 export class ListSchedules extends Service.make("distri/ListSchedules", {
   ...reads,
-  payload: Schema.Struct({ queue: Schema.String, ...page }),
+  payload: Schema.Struct({ queue: Schema.String, group: optional(Schema.String), ...page }),
   success: Schema.Struct({
     schedules: Schema.Array(JobSchedule),
     total: Schema.Int,

@@ -13,7 +13,7 @@ export const ofRules = "rules"
  * - `adds`, `changes`, `deletes`: the call, or work that it has started, has written where the caller may not.
  * - `admits`: a presence, an upload or a job has accepted the id or the file of a document that the caller may not read.
  * - `mixes`: work for one tenant has passed on the data of another, or has written its own data to another.
- * - `controls`: the call has withdrawn, replaced, paused, resumed, signalled or cancelled the work of another tenant.
+ * - `controls`: the call has withdrawn, replaced, paused, resumed, signalled or cancelled the work of another tenant, or has read or changed its schedule.
  *
  * @category models
  */

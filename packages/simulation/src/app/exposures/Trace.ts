@@ -15,7 +15,7 @@ import * as Effect from "effect/Effect"
 import { WorkflowInstance } from "effect/workflow/WorkflowEngine"
 import type { OnFetch } from "../../kernel/platform/fetch.ts"
 import type { Request } from "../Calls.ts"
-import { type Control, controlOf } from "./controls.ts"
+import { type Control, controlOf, schedulesRead } from "./controls.ts"
 import { type Leaf, leavesIn } from "./documents.ts"
 import { type Flow, isCronJob, type Output } from "./Flow.ts"
 import { readRequest } from "./requests.ts"
@@ -137,8 +137,9 @@ export class Tracer {
     if (trace === undefined || state === undefined) return call
     return Effect.map(call, (result) => {
       const control = controlOf(name, args, state, this.allRuns)
-      if (control) this.grown.add(trace)
-      if (control) trace.controls.push(control)
+      const controls = control ? [control] : schedulesRead(name, result, state)
+      if (controls.length > 0) this.grown.add(trace)
+      trace.controls.push(...controls)
       return result
     })
   }

@@ -2,6 +2,7 @@
 import type { State } from "@distri/store/state/State"
 import * as Tree from "@distri/store/tree/Tree"
 import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
 import { type Leaf, leavesIn, seatsIn } from "./documents.ts"
 import type { Breach, Case } from "./judge.ts"
 
@@ -14,7 +15,12 @@ export interface Control {
 
 const [jobs, schedules] = ["distri--cluster-jobs", "distri--cluster-schedules"]
 
-/** Without such a job, only the id tells whose it would have been. */
+/** Without such work, only its id tells whose it would have been. An id is often joined from others. */
+const ofId = (queue: string, id: unknown): Control => {
+  const parts = [/[^\w-]/, /[^\dA-Za-z]/].map((separator) => String(id).split(separator))
+  return { target: queue, leaves: leavesIn([id, parts]) }
+}
+
 const ofJob = (state: State, queue: string, id: unknown): Control => {
   const stored = Tree.get(state.collections, jobs)
   for (const [, { document }] of stored ? Tree.entries(stored.documents) : []) {
@@ -22,7 +28,7 @@ const ofJob = (state: State, queue: string, id: unknown): Control => {
     const item = JSON.parse(document["item"] as string)
     if (item.id === id) return { target: queue, leaves: leavesIn([item, document["group"]]) }
   }
-  return { target: queue, leaves: leavesIn(id) }
+  return ofId(queue, id)
 }
 
 const ofSchedule = (state: State, queue: string, id: unknown): Control => {
@@ -35,7 +41,16 @@ const ofSchedule = (state: State, queue: string, id: unknown): Control => {
       leaves: leavesIn([id, element, document["group"], document["ownerId"]])
     }
   }
-  return { target: queue, leaves: leavesIn(id) }
+  return ofId(queue, id)
+}
+
+/** The schedules that a successful call has read. No rules protect them, so reading one counts as controlling it. */
+export const schedulesRead = (name: string, result: any, state: State): ReadonlyArray<Control> => {
+  const [, queue = "", method] = /^(.*)\.(getSchedule|listSchedules)$/s.exec(name) ?? []
+  if (method === undefined) return []
+  const all: ReadonlyArray<{ id: string }> =
+    method === "getSchedule" ? Option.toArray(result) : result
+  return all.map(({ id }) => ofSchedule(state, queue, id))
 }
 
 /**
