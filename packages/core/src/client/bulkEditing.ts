@@ -14,6 +14,7 @@ import {
   FindMatches
 } from "../cloud/BulkEditServices.ts"
 import type { Client } from "./Client.ts"
+import { withOperator } from "./operatorName.ts"
 
 /** Long enough to outlast an election, or backpressure from the log. */
 const options = { timeout: "1 minute" } as const
@@ -38,7 +39,7 @@ export const findMatches = (
   )
 
 export const sendBatch = ({ call }: Client["Service"], edit: BulkEdit, isDryRun: boolean) =>
-  call(EditDocuments, { edit: Packed.encode(edit as Value), isDryRun }, options)
+  withOperator(call(EditDocuments, { edit: Packed.encode(edit as Value), isDryRun }, options))
 
 /** Applies `edit` once to each of `ids` that still matches. Emits the counts of each atomic batch. */
 export const editByFilter = (

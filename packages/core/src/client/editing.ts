@@ -15,6 +15,7 @@ import {
   NoteEdit,
   type ProgramShapes
 } from "../cloud/EditServices.ts"
+import { withOperator } from "./operatorName.ts"
 import { StatsService } from "../cloud/StatsService.ts"
 
 /** Whether some node offers the service. Those of an earlier release may not. */
@@ -59,7 +60,9 @@ export const editDocument = Effect.fnUntraced(function* (
 ) {
   const options = { timeout: "1 minute" } as const
   const checking = client.call(EditDocument, { operation: Packed.encode(edit as Value) }, options)
-  const checked = unchecked ? undefined : yield* ifAvailable(client, EditDocument, checking)
+  const checked = unchecked
+    ? undefined
+    : yield* ifAvailable(client, EditDocument, withOperator(checking))
   if (checked) return { written: checked, isChecked: true, isLogged: true }
   const written = yield* client.documents.execute(edit, options)
   const action = `${describeEdit(edit, "id" in edit ? edit.id : written.id!)}, unchecked`

@@ -7,11 +7,13 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import type { Refused, Seen } from "./internal/misfit.ts"
 
-/** The arguments of `Me.toLayer` or `Tickets.rules`, unchecked. */
+/** The arguments of `Me.toLayer`, `Tickets.rules` or `Tickets.trigger`, unchecked. */
 export interface Declaration {
   /** Absent for a lookup. */
   readonly collection?: { readonly collection: string }
-  readonly user: unknown
+  readonly user?: unknown
+  /** The name of the trigger whose handler is `body`. */
+  readonly trigger?: string
   readonly body: unknown
 }
 
@@ -33,8 +35,15 @@ export const declare = (owner: object, declaration: Declaration): Layer.Layer<ne
 /** Whether this process has made a lookup for the user, or rules for the collection. */
 export const isDeclared = (owner: object): boolean => declaredKey in owner
 
-export const providedIn = ({ mapUnsafe }: Context.Context<never>): ReadonlyArray<Provided> =>
+const allIn = ({ mapUnsafe }: Context.Context<never>): ReadonlyArray<Provided> =>
   [...mapUnsafe].flatMap(([key, value]) => (key.startsWith(prefix) ? [value] : []))
+
+/** The lookups and the rules. */
+export const providedIn = (context: Context.Context<never>): ReadonlyArray<Provided> =>
+  allIn(context).filter((each) => !("trigger" in each))
+
+export const triggersIn = (context: Context.Context<never>): ReadonlyArray<Provided> =>
+  allIn(context).filter((each) => "trigger" in each)
 
 /** The names of the collections that have rules. */
 export const ruledIn = (context: Context.Context<never>): ReadonlySet<string> =>
@@ -60,3 +69,10 @@ export type LayerOf<Yielded, User> = [
 ] extends [never]
   ? Layer.Layer<never, never, Exclude<Effect.Services<Yielded>, Named<"DbRead"> | User>>
   : Refused<"a lookup or a rule only reads, and only by db">
+
+/** The Layer of a trigger's handler, or else a message. */
+export type TriggerLayerOf<Yielded> = [
+  Extract<Effect.Services<Yielded>, Named<"database/Database" | "client/Client">>
+] extends [never]
+  ? Layer.Layer<never, never, Exclude<Effect.Services<Yielded>, Named<"DbRead" | "DbWrite">>>
+  : Refused<"a trigger has no effect except through db">

@@ -50,9 +50,12 @@ export const bodyOf = (step: Effect.Effect<unknown, unknown, unknown>): Body =>
     return yield* step
   }
 
+/** `layers` are provided to each node, beside its handlers. */
+type Options = Partial<CloudNodeOptions> & { readonly layers?: Layer.Layer<never> }
+
 const start = Effect.fnUntraced(function* (
   size: number,
-  options: Partial<CloudNodeOptions>,
+  { layers = Layer.empty, ...options }: Options,
   logged: Array<string>,
   spans: ReadonlyArray<Tracer.NativeSpan>
 ) {
@@ -74,7 +77,9 @@ const start = Effect.fnUntraced(function* (
       Services.add(Run, RunToo, Look, Guarded) as never
     )
   )
-  const nodes = yield* withHandlers(network.startAll(ports, options))
+  const withLayers = <A, E, R>(effect: Effect.Effect<A, E, R>, given: Layer.Layer<never>) =>
+    given === Layer.empty ? effect : Effect.provide(effect, given)
+  const nodes = yield* withHandlers(withLayers(network.startAll(ports, options), layers))
   const leader = yield* leaderOf(nodes)
   const client = yield* startClient(ports, size)
   const stored = client.collection(Items)
@@ -90,8 +95,8 @@ const start = Effect.fnUntraced(function* (
     payloadOf,
     spans,
     /** Starts a node without the options of the test. */
-    start: (port: number, own?: Partial<CloudNodeOptions>) =>
-      withHandlers(network.start(port, ports, own)),
+    start: (port: number, { layers = Layer.empty, ...own }: Options = {}) =>
+      withHandlers(withLayers(network.start(port, ports, own), layers)),
     stored,
     /** Runs `body` as a mutation. Returns its result, or the tag of its error. */
     run: (body: Body, callOptions?: CallOptions) =>
@@ -107,7 +112,7 @@ export type Cloud = Effect.Success<ReturnType<typeof start>>
 export const test = (
   name: string,
   body: (cloud: Cloud) => Generator<any, void, any>,
-  { size = 1, ...options }: Partial<CloudNodeOptions> & { readonly size?: number } = {}
+  { size = 1, ...options }: Options & { readonly size?: number } = {}
 ) =>
   simulated(name, () => {
     const logged: Array<string> = []

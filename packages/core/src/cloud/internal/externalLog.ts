@@ -13,7 +13,10 @@ import { LogMember, type LogStatus } from "../../log/LogMember.ts"
 import { LogBarrier } from "../../log/LogServices.ts"
 import { ReplicatedLog } from "../../log/ReplicatedLog.ts"
 import { scanMaxDefault } from "@distri/store/state/Base"
-import { boundsCollection } from "../../database/node/internal/systemCollections.ts"
+import {
+  boundsCollection,
+  triggersCollection
+} from "../../database/node/internal/systemCollections.ts"
 import { ConnectionPool } from "../../nodes/ConnectionPool.ts"
 import { coarseSleep } from "../../sharedTimer.ts"
 import type { Address } from "../../transport/Address.ts"
@@ -56,7 +59,13 @@ const refuseUnsupported = Effect.fnUntraced(function* ({ databaseLimits, languag
 })
 
 /** A node reads these without waiting. */
-const resident = [denyListCollection, consumers, Tallies.collection, boundsCollection]
+const resident = [
+  denyListCollection,
+  consumers,
+  Tallies.collection,
+  boundsCollection,
+  triggersCollection
+]
 
 /** How long an unresponsive seed or leader can delay the start. */
 const replyTimeout = "2 seconds"

@@ -8,6 +8,7 @@ import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import type * as Scope from "effect/Scope"
 import { Database } from "../../database/node/Database.ts"
+import type { FunctionHost } from "../../database/node/FunctionHost.ts"
 import * as WriteHold from "../../database/node/writeHold.ts"
 import { Halt } from "../../Halt.ts"
 import { LogMember, noCloudMessage } from "../../log/LogMember.ts"
@@ -36,6 +37,7 @@ import * as Stalls from "./stalls.ts"
 import * as Reporting from "./reporting.ts"
 import * as NodeList from "./nodeList.ts"
 import { BeforeReady } from "./storage/staleCheck.ts"
+import * as TriggerRecords from "./triggers/records.ts"
 
 /** The fields of `CloudNodeOptions` that the lifecycle reads. */
 interface Options extends ComputeOnly.Options {
@@ -80,7 +82,7 @@ export const startNode = Effect.fnUntraced(function* (
   yield* report.setState("catchingUp")
   // Startup aborts on a fatal error, if another process has this node's name, or if this node has a custom
   // name and another node's release does not support names.
-  const prepared = prepare(options, awaitDenyList)
+  const prepared = prepare(node, host, options, awaitDenyList)
   yield* Effect.raceAllFirst([prepared, halt.stopped, names.conflict, names.unsupported])
   // A name conflict that appears later halts the node.
   yield* Effect.forkScoped(halt.guard(Effect.orDie(names.conflict)))
@@ -121,7 +123,12 @@ export const startNode = Effect.fnUntraced(function* (
   return started
 })
 
-const prepare = (options: Options, awaitDenyList: Effect.Effect<unknown>) =>
+const prepare = (
+  node: NodeId,
+  host: FunctionHost | undefined,
+  options: Options,
+  awaitDenyList: Effect.Effect<unknown>
+) =>
   Effect.gen(function* () {
     const hasCaughtUp = yield* catchUp
     const checkStorage = Fiber.getCurrent()!.getRef(BeforeReady)
@@ -133,6 +140,7 @@ const prepare = (options: Options, awaitDenyList: Effect.Effect<unknown>) =>
       yield* checkStorage(hasCaughtUp)
     }
     yield* awaitDenyList
+    if (TriggerRecords.areDue(host)) yield* TriggerRecords.store(node, options.voter === false)
     yield* createCollections(options.collections ?? [], hasCaughtUp, options.migrateAfter)
   })
 

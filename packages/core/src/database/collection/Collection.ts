@@ -125,7 +125,11 @@ export interface DeclaredReference extends Reference {
  * @category models
  * @since 0.1.0
  */
-export interface Options<S extends DocumentSchema, Referring extends string = never> {
+export interface Options<
+  S extends DocumentSchema,
+  Referring extends string = never,
+  Trigger extends string = string
+> {
   readonly document: S & NeverUndefined<S["Encoded"]>
   /** At most 16. They are built when the collection is created; see `CollectionClient.create`. */
   readonly indexes?: ReadonlyArray<IndexOf<S["Encoded"]>>
@@ -154,6 +158,13 @@ export interface Options<S extends DocumentSchema, Referring extends string = ne
    * `DocumentNotFound`. The field gets an index, unless one begins with it.
    */
   readonly references?: { readonly [Path in Referring]: Reference }
+  /**
+   * The names of its triggers, which run in the transaction of every write; `trigger` gives each its handler. Direct
+   * writes, such as those of a client, are then refused. `on` defaults to all three actions.
+   */
+  readonly triggers?: ReadonlyArray<
+    Trigger | { readonly name: Trigger; readonly on?: ReadonlyArray<TriggerAction> }
+  >
   /** Says that it needs no rules, since every handler may use all its documents. A closed node demands one of both. */
   readonly open?: boolean
 }
@@ -173,6 +184,18 @@ export interface Definition<S extends DocumentSchema> {
   readonly declaredReferences?: ReadonlyArray<DeclaredReference>
   /** The option `keep`. @internal */
   readonly declaredBound?: Bound
+  /** The option `triggers`. @internal */
+  readonly declaredTriggers?: Options<DocumentSchema>["triggers"]
+  /** The options of `History.make`, if that has made it. @internal */
+  readonly declaredHistory?: {
+    readonly of: string
+    readonly fields: ReadonlyArray<string>
+    readonly retentionMs: number
+    readonly tenant: string | undefined
+    readonly on: ReadonlyArray<TriggerAction> | undefined
+  }
+  /** The names of its histories. @internal */
+  readonly recordedIn?: ReadonlyArray<string>
   /** By field, the spelling in which the collection's owner looks a string up. @internal */
   readonly lookupSpellings?: Readonly<Record<string, (text: string) => unknown>>
   /** A group of documents keeps one that `matches`, for as long as it has any. @internal */
@@ -225,6 +248,45 @@ export interface WithRules<S extends DocumentSchema> {
   ): Policy.LayerOf<R | W, User.Identifier<U>>
 }
 
+/** @category models */
+export type TriggerAction = "add" | "update" | "delete"
+
+/** Who has made a write. A trigger's own writes have the author of the write that fired it. @category models */
+export interface Author {
+  /** The id of the call's user, even inside `asSystem`. Without one, that of the user whom `Me.as` has named. */
+  readonly user?: string
+  /** The name that `distri db`, `distri restore` or the dashboard gives for its operator. */
+  readonly operator?: string
+  /** The mutation, or the background work. */
+  readonly service: string
+}
+
+/** What a trigger gets for each document that a write has changed. @category models */
+export interface Change<D> {
+  readonly id: string
+  /** Undefined if the document was added. */
+  readonly before: D | undefined
+  /** Undefined if the document was deleted. */
+  readonly after: D | undefined
+  readonly by: Author
+  /** Whether the delete of a document that it refers to has caused the change. */
+  readonly isCascade: boolean
+}
+
+/** What `make` adds to a collection with the option `triggers`. @category models */
+export interface WithTriggers<S extends DocumentSchema, Name extends string> {
+  /**
+   * The handler of a trigger. Provide the result to the node.
+   *
+   * It runs after the write and in its transaction, as the system. Like a mutation, it may use `db`, offer jobs and
+   * publish events, and must have no other effect. If it fails, so does the transaction, and no handler can catch that.
+   */
+  trigger<Result extends Policy.Steps<Effect.Effect<any, any, any>, unknown>>(
+    name: Name,
+    handler: (change: Change<S["Type"]>) => Result
+  ): Policy.TriggerLayerOf<Result extends Policy.Steps<infer Yielded, unknown> ? Yielded : never>
+}
+
 /** Marks a collection whose writes may fail with `Missing`. The member exists only as a type. @category models */
 export interface WithReferences<Missing = DocumentNotFound> {
   readonly "~missing"?: Missing
@@ -264,6 +326,7 @@ const checkOptions = Checked.checker<Options<DocumentSchema>>(
     bytesMax: Checked.nonNegative,
     upgrades: Checked.list,
     references: true,
+    triggers: Checked.list,
     open: Checked.boolean
   },
   {
@@ -310,16 +373,18 @@ const checkDefaults = Checked.checker("Collection.over", decoding)
 export const make = <
   const Name extends string,
   S extends DocumentSchema,
-  Referring extends PathOf<S["Encoded"]> = never
+  Referring extends PathOf<S["Encoded"]> = never,
+  const Trigger extends string = never
 >(
   name: Name,
-  options: Options<S, Referring>
+  options: Options<S, Referring, Trigger>
 ): Collection<Name, S> &
   WithRules<S> &
+  ([Trigger] extends [never] ? unknown : WithTriggers<S, Trigger>) &
   ([Referring] extends [never] ? unknown : WithReferences) => {
   checkOptions(options)
   // JavaScript callers may omit `options`. `over` then reports the missing schema.
-  const { indexes: given, keep, open, references, ...rest } = options ?? {}
+  const { indexes: given, keep, open, references, triggers, ...rest } = options ?? {}
   const listed = (given ?? []).map((index) => {
     checkIndex(index)
     return pickDefined(index, Object.keys(indexFields))
@@ -331,13 +396,19 @@ export const make = <
   const definition = Object.assign(function () {}, {
     ...bounded,
     ...(open === true && { needsNoRules: true }),
+    ...(triggers && { declaredTriggers: triggers }),
     ...(references && withReferences(references, bounded.indexes as never))
   }) as never
   chainOf(definition).check(definition)
   checkVectorIndexes(definition)
   const rules = (user: unknown, body: unknown) =>
     Policy.declare(definition, { collection: definition, user, body })
-  return Object.defineProperty(definition, "rules", { value: rules, writable: true })
+  const trigger = (trigger: string, body: unknown) =>
+    Policy.declare({}, { collection: definition, trigger, body })
+  return Object.defineProperties(definition, {
+    rules: { value: rules, writable: true },
+    trigger: { value: trigger, writable: true }
+  })
 }
 
 /**

@@ -26,6 +26,7 @@ import type { Growth } from "./internal/limits.ts"
 import type { Observe } from "./internal/slowQueries.ts"
 import type { Slot } from "./internal/speculation.ts"
 import type { Throttle } from "./internal/throttle.ts"
+import type { Triggers } from "./internal/triggers.ts"
 import type { Warn } from "./internal/warnings.ts"
 import type { Reservation, TransactionHost } from "../protocol/internal/transaction/protocol.ts"
 
@@ -80,6 +81,8 @@ export interface FunctionHost {
   readonly memory?: ExternalDocuments["memory"] | undefined
   readonly gate: Gate
   readonly references: References
+  /** @internal */
+  readonly triggers: Triggers
   readonly installCascadeGate?: (gate: CascadeGate) => void
   /** @internal */
   readonly throttle?: Throttle

@@ -16,6 +16,7 @@ import type { Fields } from "@distri/store/value/Value"
 import type { Any } from "../../database/collection/Collection.ts"
 import { withDefaults } from "../../database/collection/internal/upgrades/currentForm.ts"
 import { suppliedBy } from "../../database/collection/internal/upgrades/supplied.ts"
+import { asUpkeep } from "../../database/node/internal/triggerGate.ts"
 import type { Documents } from "../../database/protocol/Documents.ts"
 
 export interface Candidates {
@@ -79,7 +80,7 @@ export const storeDefaults = Effect.fnUntraced(function* (
           operations.push({ _tag: "UpdateDocument", collection, id, ifRev, replace })
       }
       for (const batch of Arr.chunksOf(operations, batchMax))
-        turns.stored += yield* write(documents, batch)
+        turns.stored += yield* asUpkeep(write(documents, batch))
       last = next && String(found.at(-1)!.document["_id"])
     }
   })

@@ -42,8 +42,14 @@ const writesMax = batchMax - 1
 /** Most of a step on an engine is a wait for its server, which does not load this node. */
 const engineWeight = 1 / 3
 
+export type Step = Omit<typeof Batch.Type, "_tag">
+
+export type CommitStep = (
+  step: Step
+) => Effect.Effect<unknown, { readonly _tag: string; readonly message: string }>
+
 /** Never ends. */
-export const sweep = (host: Host) => {
+export const sweep = (host: Host, commitStep: CommitStep) => {
   const isReady = makeIsReady(host)
   /** Halves while a commit is too large, as with outdated documents, which are written whole. */
   const rooms = new Map<string, number>()
@@ -55,8 +61,12 @@ export const sweep = (host: Host) => {
     const roomMax = roomMaxOf(source, remainder)
     const room = rooms.get(id) ?? roomMax
     const shrink = Effect.sync(() => rooms.set(id, Math.max(room >> 1, 2)))
-    const changed = yield* Effect.tapCause(workOff(host, source, remainder, room), (cause) =>
-      ["TooLarge", "LimitReached"].includes(Object(Cause.squash(cause))._tag) ? shrink : Effect.void
+    const changed = yield* Effect.tapCause(
+      workOff(host, source, remainder, room, commitStep),
+      (cause) =>
+        ["TooLarge", "LimitReached"].includes(Object(Cause.squash(cause))._tag)
+          ? shrink
+          : Effect.void
     )
     if (2 * room <= roomMax) rooms.set(id, 2 * room)
     else rooms.delete(id)
@@ -122,7 +132,7 @@ const makeIsReady = (host: Host) => {
   )
 }
 
-export const commit = (host: Host, batch: Omit<typeof Batch.Type, "_tag">) =>
+export const commit = (host: Host, batch: Step) =>
   host.commit({
     operation: { _tag: "Batch", ...batch },
     sender: { _tag: "System" },
@@ -164,7 +174,8 @@ const workOff = Effect.fnUntraced(function* (
   host: Host,
   source: Source,
   remainder: Storage.Remainder,
-  room: number
+  room: number,
+  commitStep: CommitStep
 ) {
   const { collection, key } = remainder
   const edges = edgesTo(host.references, remainder)
@@ -193,7 +204,7 @@ const workOff = Effect.fnUntraced(function* (
   }
   if (isDone) batches[0]!.push({ _tag: "DeleteDocument", collection: own, id: remainder._id })
   const commits = batches.map((operations) =>
-    commit(host, { operations, reads: isDone ? reads : reads.slice(0, 1) })
+    commitStep({ operations, reads: isDone ? reads : reads.slice(0, 1) })
   )
   yield* commits.length === 1 ? commits[0]! : Effect.all(commits, { concurrency: "unbounded" })
   if (isDone) yield* warnOfDangling(source, { ...remainder, values })

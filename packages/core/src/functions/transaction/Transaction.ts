@@ -61,6 +61,7 @@ import { readerOf } from "./reader.ts"
 import { ReadLog } from "./ReadLog.ts"
 import * as References from "./references.ts"
 import * as RequiredMembers from "./requiredMembers.ts"
+import * as Triggers from "./triggers.ts"
 import { WriteLimits } from "./WriteLimits.ts"
 
 export interface Options {
@@ -74,6 +75,9 @@ export interface Options {
   /** Interrupts the handler after the first read for which it returns true. */
   readonly stopAt?: ((read: Read, tx: Transaction) => boolean) | undefined
 }
+
+/** Provided only on a node with triggers. */
+export const CurrentTransaction = Context.Service<Transaction>("@distri/core/CurrentTransaction")
 
 export class Transaction {
   readonly run: Run
@@ -110,6 +114,7 @@ export class Transaction {
   files: Files.Usable | undefined
   mayReadFiles: boolean | undefined
 
+  #triggerQueue: Triggers.TriggerQueue | undefined
   #lock: Semaphore.Semaphore | undefined
   /** Maps the ids of documents that were read alone to their collections. */
   readonly #readIds = new Map<string, string>()
@@ -134,6 +139,10 @@ export class Transaction {
     return this.readLog.all
   }
 
+  get triggerQueue(): Triggers.TriggerQueue {
+    return (this.#triggerQueue ??= new Triggers.TriggerQueue(this))
+  }
+
   /** Whether it has a slot, which a pause would cost it. */
   get #isSerial(): boolean {
     return this.options.hasSlot === true && !this.run.hasPaused
@@ -150,20 +159,37 @@ export class Transaction {
       Files.noteResult(this, definition, result)
     )
     const withReads = Context.add(Context.add(context, Isolation, inMutation), DbRead, read)
-    return Effect.setContext(handler, Context.add(withReads, DbWrite, this.write.bind(this)))
+    const withDb = Context.add(withReads, DbWrite, this.write.bind(this))
+    const hasTriggers = this.host.triggers.all.length > 0
+    return Effect.setContext(
+      handler,
+      hasTriggers ? Context.add(withDb, CurrentTransaction, this) : withDb
+    )
   }
 
   /** Serves a write of `db`. The methods below are its steps, in order. */
   write(definition: Any, given: DbOperation): Effect.Effect<Returned, DbError> {
+    return this.#write(definition, given, this.host.triggers.isReachedFrom(definition.collection))
+  }
+
+  /** The write that has fired the trigger also runs the triggers of this one. */
+  writeInTrigger(definition: Any, given: DbOperation): Effect.Effect<Returned, DbError> {
+    return this.#write(definition, given, false)
+  }
+
+  #write(definition: Any, given: DbOperation, runsTriggers: boolean) {
     const rejection = this.run.checkUse(definition, "write")
     if (rejection) return rejection
     const operation = copy(given)
     const steps = Effect.gen(() => this.#authorizeAndStore(definition, operation))
-    return this.run.trackWrite((this.#lock ??= Semaphore.makeUnsafe(1)).withPermit(steps))
+    const writing = (this.#lock ??= Semaphore.makeUnsafe(1)).withPermit(steps)
+    return this.run.trackWrite(runsTriggers ? this.triggerQueue.after(writing) : writing)
   }
 
   *#authorizeAndStore(definition: Any, given: DbOperation): Effect.fn.Return<Returned, DbError> {
     let operation = yield* validate(this, definition, given)
+    if (this.host.triggers.of(definition.collection))
+      operation = Triggers.withFixedTime(this, operation)
     // A pause costs it its slot, so that its commit can be delayed. To wait here would age its snapshot.
     if (definition.declaredBound && this.#isSerial)
       yield* this.host.throttle?.delayOf(operation as never, 4) ?? Effect.void
@@ -193,6 +219,11 @@ export class Transaction {
     const { definition, permit } = write
     if (References.needsMarker(this, definition)) yield* this.open(Cascades) ?? Effect.void
     if (definition.requiredMember) yield* RequiredMembers.readTarget(this, write)
+    // A write by id reads nothing, but its triggers depend on the document.
+    if (this.host.triggers.of(definition.collection) && "id" in write.operation) {
+      const { collection, id } = write.operation
+      if (!this.hasRead(collection, id)) yield* this.get(collection, id)
+    }
     const applied = yield* applyToCopy(this, write, Files.areWrittenBy(write))
 
     // If a check fails, the copy is discarded.
@@ -221,12 +252,18 @@ export class Transaction {
   /** Stores a consequence of the current write, such as its cascade. No rules or checks apply. */
   storeUnchecked(definition: Any, operation: DbOperation): Effect.Effect<void, DbError> {
     return Effect.suspend(() =>
-      Effect.flatMapEager(applyToCopy(this, { definition, operation }), (it) => this.#publish(it))
+      Effect.flatMapEager(applyToCopy(this, { definition, operation }), (it) =>
+        this.#publish(it, true)
+      )
     )
   }
 
-  #publish({ draft, recorded }: Applied): Effect.Effect<void> {
+  #publish(applied: Applied, isCascade?: true): Effect.Effect<void> {
+    const { definition, draft, recorded } = applied
     if (this.#hasEnded) return usedAfterEnd()
+    const unknown = Triggers.checkKnown(this, definition)
+    if (unknown) return this.abort(unknown)
+    if (this.host.triggers.of(definition.collection)) this.triggerQueue.add(applied, isCascade)
     this.draft = draft
     for (const write of recorded) this.writes.push(write)
     for (const change of draft.changes) this.changes.push(change)
@@ -354,6 +391,9 @@ export class Transaction {
   /** Rejects further reads and writes. Returns the handler's exit, unless the transaction has aborted. */
   end<A, E>(exit: Exit.Exit<A, E>): Exit.Exit<A, E> {
     this.#hasEnded = true
+    const queue = this.#triggerQueue
+    if (queue?.loop && !this.isAbandoned) return Exit.die(queue.loop)
+    if (queue?.isComplete === false && Exit.isSuccess(exit)) void this.abort(Triggers.interrupted())
     return this.#aborted ?? exit
   }
 

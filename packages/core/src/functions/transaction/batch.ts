@@ -49,10 +49,16 @@ const hasLargeWrites = (writes: ReadonlyArray<RecordedWrite>): boolean => {
   return operations >= batchMax || writes.some((write) => write.isLarge)
 }
 
+/** Marks the entry of a history, whose time is not worth the end of a group commit. */
+export const isTimeUnread = Symbol("isTimeUnread")
+
 /** Whether the commit will write the log's time where a handler could read this node's. None reads an event. */
 export const writesTime = (writes: ReadonlyArray<RecordedWrite>): boolean =>
   writes.some(
-    ({ operation }) => "currentDate" in operation && operation.collection !== eventsCollection
+    ({ operation }) =>
+      "currentDate" in operation &&
+      operation.collection !== eventsCollection &&
+      !(isTimeUnread in operation)
   )
 
 export type Commit = Pick<Mutation, "batch" | "large">

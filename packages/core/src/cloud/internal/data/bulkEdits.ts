@@ -28,7 +28,7 @@ import {
   type Load
 } from "../../BulkEditServices.ts"
 import { addTogether, preloadFor, type Trace, writeEach } from "./loads.ts"
-import { editMatches } from "./operatorWrites.ts"
+import { asOperator, editMatches } from "./operatorWrites.ts"
 import { describe } from "./storedTypes.ts"
 import { unpackAs } from "./unpack.ts"
 import { upgraded } from "./wholeDocuments.ts"
@@ -114,6 +114,10 @@ const starved = (edit: BulkEdit) => {
   )
 }
 
+/** A restore that comes after a trigger replaces or keeps what that has written. One before it would count twice. */
+const closedToTriggers = ({ awaited, collection, onConflict }: Load) =>
+  onConflict === "fail" ? awaited : awaited.slice(0, awaited.indexOf(collection))
+
 const run = Effect.fnUntraced(function* (
   node: Node,
   edit: BulkEdit,
@@ -153,7 +157,8 @@ const run = Effect.fnUntraced(function* (
     Effect.mapBoth({ onSuccess: Schema.encodeSync(Outcome), onFailure: Schema.encodeSync(Outcome) })
   ) as Effect.Effect<string, string>
   const key = isDryRun ? undefined : (yield* CurrentRequest).idempotencyKey
-  const committing = (yield* node.mutations)(EditDocuments._tag, block, key)
+  const restored = edit._tag === "Load" && isOfRestore ? closedToTriggers(edit) : undefined
+  const committing = asOperator((yield* node.mutations)(EditDocuments._tag, block, key), restored)
   const text = yield* committing.pipe(
     // The refusal is stored under the same key, so that no earlier attempt can commit after it.
     Effect.catch((error) => {

@@ -34,7 +34,7 @@ import {
 } from "../../EditServices.ts"
 import * as BulkEdits from "./bulkEdits.ts"
 import { findIssues } from "./misfits.ts"
-import { editOne } from "./operatorWrites.ts"
+import { asOperator, editOne } from "./operatorWrites.ts"
 import { describeProgram } from "./shapes.ts"
 import * as StoredTypes from "./storedTypes.ts"
 import { unpack, unpackAs } from "./unpack.ts"
@@ -156,6 +156,7 @@ const commit = (run: LocalMutations.Run, definition: Collection.Any, edit: Edit)
       })
     ) as Effect.Effect<string, string>
   ).pipe(
+    asOperator,
     Effect.mapBoth({
       onSuccess: Schema.decodeSync(Counts),
       onFailure: (error) =>

@@ -73,7 +73,8 @@ export const addTogether = Effect.fnUntraced(
       const position = operations.findIndex(({ document }) =>
         edges.some(({ path }) => idsAt(document, path).includes(id))
       )
-      trace.absent.push({ collection: target, id, position })
+      // A trigger's write may refer to another document than those of the batch.
+      trace.absent.push({ collection: target, id, position: Math.max(position, 0) })
       return load.awaited.includes(target)
     }
     const writing = (yield* DbWrite)(definition, { _tag: "Batch", operations })

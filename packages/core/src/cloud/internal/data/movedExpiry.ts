@@ -8,6 +8,7 @@ import * as Tree from "@distri/store/tree/Tree"
 import { date } from "@distri/store/value/Compare"
 import type { Any } from "../../../database/collection/Collection.ts"
 import { movesExpiry } from "../../../database/node/internal/transitions.ts"
+import { asUpkeep } from "../../../database/node/internal/triggerGate.ts"
 import type { Host } from "../../../functions/Host.ts"
 import { noCorrection, scan, sourceOf } from "../../../functions/stored/scan.ts"
 import { leaderTask } from "../../../log/leaderTask.ts"
@@ -38,7 +39,7 @@ export const expireMoved = (host: Host, definition: Any, path: string) => {
       const leftMs = Number(time) - Math.max(host.nowMs(), host.current().time)
       if (leftMs > 0) return { afterMs: Math.min(leftMs, waitMaxMs), weight: 0 }
       const deletion = { _tag: "DeleteDocuments", ...dated, due: path, limit } as const
-      const { matched } = yield* host.documents.execute(deletion)
+      const { matched } = yield* asUpkeep(host.documents.execute(deletion))
       return { afterMs: matched === 0 ? retryMs : 0, weight: 0 }
     })
   })

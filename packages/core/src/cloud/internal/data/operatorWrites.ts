@@ -3,7 +3,7 @@
  * within the schema, so these check their results instead (DA44).
  */
 import * as Effect from "effect/Effect"
-import { InvalidDocument, RevisionMismatch } from "@distri/store/command/Refusal"
+import { InvalidCommand, InvalidDocument, RevisionMismatch } from "@distri/store/command/Refusal"
 import { equals } from "@distri/store/value/Compare"
 import type { LogIndex } from "@distri/store/value/LogIndex"
 import type { Fields } from "@distri/store/value/Value"
@@ -12,10 +12,28 @@ import { completeUpdate } from "../../../database/collection/internal/defaults/c
 import { migrationAdvice } from "../../../database/node/internal/removedFields.ts"
 import { DbRead } from "../../../functions/DbRead.ts"
 import { type DbOperation, DbWrite } from "../../../functions/DbWrite.ts"
+import { Operator, TriggerFailed } from "../../../functions/transaction/triggers.ts"
+import { CurrentRequest } from "../../../rpc/RequestContext.ts"
 import { type EditByFilter, EditRefused } from "../../BulkEditServices.ts"
 import { DocumentMisfit, type Edit } from "../../EditServices.ts"
+import { operatorHeader } from "../../TriggerServices.ts"
 import { findIssues } from "./misfits.ts"
 import { identify, type Origin, toStored, upgraded } from "./wholeDocuments.ts"
+
+/** Names the request's operator to the triggers of `commit`, and gives the operator their failure. */
+export const asOperator = <A, E>(commit: Effect.Effect<A, E>, restored?: ReadonlyArray<string>) =>
+  Effect.flatMap(CurrentRequest, ({ headers }) => {
+    const name = headers?.[operatorHeader]?.slice(0, 100) || "unknown"
+    return Effect.provideService(commit, Operator, { name, ...(restored && { restored }) })
+  }).pipe(
+    Effect.catchDefect((defect) =>
+      Effect.die(
+        defect instanceof TriggerFailed
+          ? new InvalidCommand({ path: "", issue: defect.message })
+          : defect
+      )
+    )
+  )
 
 /** An export or a backup may have the fields of another release, so any field passes there. */
 const known = (origin: Origin, before: Fields = {}) => (origin === "operator" ? before : undefined)

@@ -20,6 +20,7 @@ import { upkeepServices } from "../../DataServices.ts"
 import { bulkEditServices } from "../../BulkEditServices.ts"
 import { editServices } from "../../EditServices.ts"
 import { type NodePart, provided } from "../../NodePart.ts"
+import { commitWithTriggers } from "../triggers/cascades.ts"
 import * as Agreement from "./agreement.ts"
 import * as Edits from "./edits.ts"
 import * as Handlers from "./handlers.ts"
@@ -69,7 +70,8 @@ const start = Effect.fnUntraced(function* (
   const caughtUp = Effect.retry(host.latest, Schedule.spaced("1 second"))
   const fork = <R>(work: Effect.Effect<unknown, unknown, R>) =>
     Effect.forkScoped(guard(Effect.orDie(work)))
-  if (host.references.edges.length > 0) yield* fork(sweep(host))
+  if (host.references.edges.length > 0)
+    yield* fork(sweep(host, commitWithTriggers(host, migrator.runner)))
   // The accounts had no such cascade before, so only a program that asks for references gets it.
   if (listed.some(({ declaredReferences }) => declaredReferences?.length)) {
     host.installCascadeGate?.(yield* Gate.make(host))

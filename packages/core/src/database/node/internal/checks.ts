@@ -14,6 +14,7 @@ import * as Propose from "./propose.ts"
 import type { Replica } from "./replica.ts"
 import * as ScanLimit from "./scanLimit.ts"
 import * as Throttle from "./throttle.ts"
+import * as TriggerGate from "./triggerGate.ts"
 
 export const make = Effect.fnUntraced(function* (
   replica: Replica,
@@ -29,6 +30,7 @@ export const make = Effect.fnUntraced(function* (
 
   // In the order in which they run.
   const checks: ReadonlyArray<Propose.Check> = [
+    yield* TriggerGate.make(replica),
     throttle.check,
     FileGate.make((holds) => commit(holds), random.ulid),
     yield* EmptyListGate.make(language.enable, replica, pacer),

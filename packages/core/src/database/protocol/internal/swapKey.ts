@@ -1,2 +1,5 @@
 /** Begins the idempotency key of a batch whose deleted documents a bulk load will add again. Part of the wire format. */
 export const swapKeyPrefix = "distri-swap/"
+
+/** Ends the idempotency key of an operator's write that skips triggers on purpose (TG7). A wire format. */
+export const uncheckedKeySuffix = "/unchecked"

@@ -1,0 +1,24 @@
+/** Lets tools and other nodes ask a node for its triggers. A node offers the service only if it has one. */
+import * as Schema from "effect/Schema"
+import * as Service from "../rpc/Service.ts"
+import { ListMigrations } from "./DataServices.ts"
+
+export class ListTriggers extends Service.make("distri/ListTriggers", {
+  callers: Service.callersOf(Service.optionsOf(ListMigrations)),
+  repeat: "read",
+  payload: Schema.Struct({ asksOthers: Schema.Boolean }),
+  success: Schema.Array(
+    Schema.Struct({
+      collection: Schema.String,
+      /** That of a history is the name of the history's collection. */
+      name: Schema.String,
+      isHistory: Schema.Boolean,
+      on: Schema.Array(Schema.String),
+      /** With `asksOthers`, a sentence for each node that may lack a trigger of the collection. */
+      dissent: Schema.Array(Schema.String)
+    })
+  )
+}) {}
+
+/** The header in which a tool names the operator of an edit. It is a claim: all operators have the same key. */
+export const operatorHeader = "distri-operator"

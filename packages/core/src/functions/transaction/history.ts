@@ -1,0 +1,103 @@
+/** The trigger of a history: adds the entry for one change (TG11). */
+import * as Effect from "effect/Effect"
+import { documentMaxBytes } from "@distri/store/command/Limits"
+import * as Base64 from "@distri/store/value/Base64"
+import { date, equals } from "@distri/store/value/Compare"
+import type { Fields, Value } from "@distri/store/value/Value"
+import type { Any, Author, TriggerAction } from "../../database/collection/Collection.ts"
+import { Acting, system } from "../../rpc/Actor.ts"
+import type { DbError } from "../DbWrite.ts"
+import { isTimeUnread } from "./batch.ts"
+import type { Transaction } from "./Transaction.ts"
+
+/** The documents are in their current stored form. */
+export interface Changed {
+  readonly id: string
+  readonly before: Fields | undefined
+  readonly after: Fields | undefined
+  readonly isCascade: boolean
+  /** At least the size of both. */
+  readonly bytes: number
+}
+
+export const actionOf = (before: unknown, after: unknown): TriggerAction =>
+  before === undefined ? "add" : after === undefined ? "delete" : "update"
+
+export const addEntry = (
+  tx: Transaction,
+  history: Any,
+  changed: Changed,
+  by: Author
+): Effect.Effect<unknown, DbError> => {
+  const { collection } = history
+  const { fields, of, retentionMs, tenant } = history.declaredHistory!
+  const { after, before, id: documentId, isCascade } = changed
+  const action = actionOf(before, after)
+  const changes = changesOf(fields, changed)
+  if (changes.length === 0 && action === "update") return Effect.void
+  const skip = () => {
+    if (isCascade) return
+    const message = `"${collection}" gets no entry for "${documentId}" of "${of}", because its "${tenant}" names no tenant`
+    tx.host.warn("history", collection, () => message)
+  }
+  const { index, time } = tx.draft.state
+  const set: Record<string, Value> = { documentId, action, changes, ...(by as {}) }
+  set["until"] = date(time + retentionMs)
+  if (tenant !== undefined) {
+    const owner = [after?.[tenant], before?.[tenant]].find((each) => typeof each === "string")
+    if (owner === undefined) return Effect.sync(skip)
+    set[tenant] = owner
+  }
+  return Effect.flatMapEager(newId(tx, index), (id) => {
+    const entry = { collection, id, set, currentDate: { at: true }, [isTimeUnread]: true }
+    return tx.writeInTrigger(history, { _tag: "UpdateDocument", ...entry, upsert: true })
+  }).pipe(
+    // The tenant is deleted, and its entries with it.
+    Effect.catchTag("DocumentNotFound", () => Effect.sync(skip)),
+    Effect.provideService(Acting, system)
+  )
+}
+
+const sequences = new WeakMap<object, { readonly prefix: string; count: number }>()
+
+/**
+ * Orders the entries that have the same log time. Of two changes to a document, the later one has read the earlier:
+ * either at a higher `index`, or on the same node.
+ */
+const newId = (tx: Transaction, index: number): Effect.Effect<string> => {
+  const sequence = sequences.get(tx.host.triggers)
+  if (sequence === undefined)
+    return Effect.flatMap(tx.options.random.ulid, (ulid) => {
+      if (!sequences.has(tx.host.triggers))
+        sequences.set(tx.host.triggers, { prefix: ulid.slice(-12), count: 0 })
+      return newId(tx, index)
+    })
+  return Effect.succeed(`${sortable(index)}-${sequence.prefix}-${sortable(++sequence.count)}`)
+}
+
+const sortable = (count: number) => count.toString(36).padStart(9, "0")
+
+const changesOf = (fields: ReadonlyArray<string>, { after = {}, before = {}, bytes }: Changed) => {
+  // Only a large document is worth measuring.
+  let room = 4 * bytes < documentMaxBytes ? Infinity : documentMaxBytes * 0.75
+  return fields.flatMap((field): Array<Fields> => {
+    // `equals` takes a missing field for null.
+    if (field in before === field in after && equals(before[field], after[field])) return []
+    const change: Record<string, Value> = { field }
+    if (before[field] !== undefined) change["before"] = toJson(before[field])
+    if (after[field] !== undefined) change["after"] = toJson(after[field])
+    const size = room === Infinity ? 0 : new TextEncoder().encode(JSON.stringify(change)).length
+    if (size > room) return [{ field, isOmitted: true }]
+    room -= size
+    return [change]
+  })
+}
+
+const toJson = (value: Value): Value => {
+  if (typeof value !== "object" || value === null) return value
+  if (value instanceof Date) return value.toISOString()
+  if (value instanceof Uint8Array) return Base64.encode(value)
+  return Array.isArray(value)
+    ? value.map(toJson)
+    : Object.fromEntries(Object.entries(value).map(([key, each]) => [key, toJson(each as Value)]))
+}
