@@ -13,6 +13,7 @@ import * as path from "node:path"
 import { load, openCollections, verifyWithKeys } from "./backupFile.ts"
 import * as BackupSource from "./backupSource.ts"
 import { atNode, clientLayer, hasClientKey, withClient } from "./Connection.ts"
+import { skipTriggers } from "./db/checks.ts"
 import * as Files from "./Files.ts"
 import { argument, force, textFlag } from "./Flags.ts"
 import {
@@ -181,8 +182,14 @@ export const restore = Command.make(
           keeps: options.onConflict === "keep"
         }
         if (fields.length > 0)
-          return yield* Effect.provide(Fields.restore(selected[0]!, fields, how), clientLayer)
-        return yield* Effect.provide(Filtered.restore(collections, names, how), clientLayer)
+          return yield* Effect.provide(
+            skipTriggers(Fields.restore(selected[0]!, fields, how), how),
+            clientLayer
+          )
+        return yield* Effect.provide(
+          skipTriggers(Filtered.restore(collections, names, how), how),
+          clientLayer
+        )
       }
       yield* restoreIntoRunningCloud(
         selected.map((collection) => ({ ...collection, name: newName ?? collection.name })),

@@ -5,13 +5,16 @@
 import { Address, type CallError, Client, type Stats, StatsService } from "@distri/core"
 import { CloudKeys } from "@distri/core/peer/PeerPlatform"
 import { Transport } from "@distri/core/transport/Transport"
+import { OperatorName } from "@distri/core/unstable/client/operatorName"
 import { DistriNode } from "@distri/node"
 import * as Command from "effect/cli/Command"
 import * as GlobalFlag from "effect/cli/GlobalFlag"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
+import * as Result from "effect/Result"
 import * as Stream from "effect/Stream"
+import { hostname, userInfo } from "node:os"
 import { textFlag } from "./Flags.ts"
 import { notFound } from "./Output.ts"
 import { failCommand } from "./Program.ts"
@@ -38,7 +41,16 @@ export const seeds = Effect.flatMap(
 
 export const clientLayer = Layer.unwrap(
   Effect.map(seeds, (seeds) => Client.layer({ seeds, operator: true }))
-).pipe(Layer.provide(DistriNode.layer))
+).pipe(Layer.provide(DistriNode.layer), Layer.merge(Layer.sync(OperatorName, operatorName)))
+
+/** A container may run under a user id that has no name. */
+function operatorName() {
+  const user = Result.getOrElse(
+    Result.try(() => userInfo().username),
+    () => "unknown"
+  )
+  return process.env["DISTRI_OPERATOR"] || `${user}@${hostname()}`
+}
 
 /** Whether DISTRI_KEY names a key, and that is not the cloud key. */
 export const hasClientKey = Effect.gen(function* () {

@@ -16,6 +16,7 @@ import { exportCommand } from "./db/Export.ts"
 import { importCommand } from "./db/Import.ts"
 import { index } from "./db/Indexes.ts"
 import { keep } from "./db/Keep.ts"
+import { history, triggers } from "./db/Triggers.ts"
 import { find, get, ls, watch } from "./db/Reads.ts"
 import { add, deleteCommand, drop, update } from "./db/Writes.ts"
 import { engine } from "./Engine.ts"
@@ -52,6 +53,8 @@ const db = Command.make("db").pipe(
     drop,
     index,
     keep,
+    triggers,
+    history,
     watch,
     cascades,
     exportCommand,

@@ -89,7 +89,10 @@ const Handlers = Services.toLayer({
 })
 
 /** Starts a node, and returns it with the commands for its cloud. */
-export const startNode = (options: Partial<CloudNodeOptions> = {}) =>
+export const startNode = (
+  options: Partial<CloudNodeOptions> = {},
+  layers: Layer.Layer<never> = Layer.empty
+) =>
   CloudNode.layer(Services, {
     listen: "127.0.0.1:0",
     name: "alpha",
@@ -100,7 +103,7 @@ export const startNode = (options: Partial<CloudNodeOptions> = {}) =>
     log: { segmentBytes: 65_536 },
     ...options
   }).pipe(
-    Layer.provide([Handlers, DistriNode.layer, Logger.layer([])]),
+    Layer.provide([Handlers, layers, DistriNode.layer, Logger.layer([])]),
     Layer.build,
     Effect.map((context) => {
       const node = Context.get(context, CloudNode)

@@ -28,7 +28,7 @@ import { StandardStreams, type UserError, failCommand } from "../Program.ts"
 import * as Progress from "../Progress.ts"
 import { collection, createIfMissing } from "./Arguments.ts"
 import { listCheckedForUpdate } from "./byFilter.ts"
-import { announce, checkRecords, hasSchema, unchecked } from "./checks.ts"
+import { announce, checkRecords, hasSchema, skipTriggers, unchecked } from "./checks.ts"
 import { columnTypeOf, pathOf } from "./schema/fields.ts"
 import { applySchema, canPreview, fetchTypes } from "./schema/records.ts"
 import { listChecked } from "./dataPath.ts"
@@ -323,26 +323,30 @@ const checkOnNode = Effect.fnUntraced(function* (
   return { documents, isOnDataPath }
 })
 
-const update = Effect.fnUntraced(function* (
-  collection: string,
-  records: Records,
-  total: number,
-  options: EarlierRows.Options & { readonly dryRun: boolean; readonly unchecked: boolean }
-) {
-  const { dryRun, unchecked } = options
-  yield* noteBound(collection)
-  const checked = yield* listCheckedForUpdate(collection, unchecked)
-  const target = yield* Patching.open(checked, collection)
-  const prepared = yield* PartialRows.prepareUpdate(target, records, options)
-  if (!dryRun) {
-    if (!checked.has(collection)) yield* createIfMissing(collection)
-    yield* announce(`imports fields of ${plural(total, "document")} into "${collection}"`)
-  }
-  const { added, updated } = yield* dryRun ? PartialRows.preview(prepared) : prepared.write(total)
-  const counts = { added, updated, unchanged: total - added - updated }
-  const summary = summaryOf(collection, counts)
-  yield* dryRun ? note(`dry run for ${summary}`) : report({ collection, ...counts }, summary)
-}, Effect.provide(clientLayer))
+const update = Effect.fnUntraced(
+  function* (
+    collection: string,
+    records: Records,
+    total: number,
+    options: EarlierRows.Options & { readonly dryRun: boolean; readonly unchecked: boolean }
+  ) {
+    const { dryRun, unchecked } = options
+    yield* noteBound(collection)
+    const checked = yield* listCheckedForUpdate(collection, unchecked)
+    const target = yield* Patching.open(checked, collection)
+    const prepared = yield* PartialRows.prepareUpdate(target, records, options)
+    if (!dryRun) {
+      if (!checked.has(collection)) yield* createIfMissing(collection)
+      yield* announce(`imports fields of ${plural(total, "document")} into "${collection}"`)
+    }
+    const { added, updated } = yield* dryRun ? PartialRows.preview(prepared) : prepared.write(total)
+    const counts = { added, updated, unchanged: total - added - updated }
+    const summary = summaryOf(collection, counts)
+    yield* dryRun ? note(`dry run for ${summary}`) : report({ collection, ...counts }, summary)
+  },
+  (command, ...[, , , options]) => skipTriggers(command, options),
+  Effect.provide(clientLayer)
+)
 
 const load = Effect.fnUntraced(
   function* (
@@ -387,5 +391,6 @@ const load = Effect.fnUntraced(
     )
   },
   Effect.scoped,
+  (command, ...[, , , options]) => skipTriggers(command, options),
   Effect.provide(clientLayer)
 )

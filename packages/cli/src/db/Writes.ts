@@ -1,5 +1,6 @@
 /** `distri db add`, `update`, `delete` and `drop`. */
 import { Client, LogIndex } from "@distri/core"
+import { listTriggers } from "@distri/core/unstable/client/triggers"
 import {
   operatorNames,
   UpdateDocument,
@@ -18,7 +19,7 @@ import { describe, formatNumber, notFound, plural, report } from "../Output.ts"
 import { failCommand } from "../Program.ts"
 import { collection, createIfMissing, readFields, suggestCollection } from "./Arguments.ts"
 import { askForYes, editAll } from "./byFilter.ts"
-import { announce, edit, unchecked } from "./checks.ts"
+import { announce, edit, skipTriggers, unchecked } from "./checks.ts"
 import { listChecked } from "./dataPath.ts"
 import { fetchReferences } from "./deletions.ts"
 import { warnOfMistakes, warnUpdater } from "./filterChecks.ts"
@@ -51,7 +52,7 @@ export const add = Command.make(
       Effect.andThen(createIfMissing(collection), write)
     )
     yield* report(written, written.id!)
-  })
+  }, skipTriggers)
 ).pipe(
   describe(
     "Adds one document, and prints its id. A missing collection is created",
@@ -104,60 +105,64 @@ export const update = Command.make(
     ifRevField: ifRevFlag,
     unchecked
   },
-  Effect.fnUntraced(function* ({
-    changes,
-    collection,
-    condition,
-    filter,
-    id,
-    ifRevField,
-    replace,
-    unchecked,
-    upsert,
-    yes
-  }) {
-    // With --filter the only argument is CHANGES, which the parser puts into `id`.
-    if (filter !== undefined && id !== undefined && changes === undefined) {
-      if (replace || upsert || condition !== undefined || "ifRev" in ifRevField)
-        return yield* failCommand(
-          "--replace, --upsert, --if and --if-rev need an ID instead of --filter"
+  Effect.fnUntraced(
+    function* ({
+      changes,
+      collection,
+      condition,
+      filter,
+      id,
+      ifRevField,
+      replace,
+      unchecked,
+      upsert,
+      yes
+    }) {
+      // With --filter the only argument is CHANGES, which the parser puts into `id`.
+      if (filter !== undefined && id !== undefined && changes === undefined) {
+        if (replace || upsert || condition !== undefined || "ifRev" in ifRevField)
+          return yield* failCommand(
+            "--replace, --upsert, --if and --if-rev need an ID instead of --filter"
+          )
+        const operation = yield* Schema.decodeUnknownEffect(UpdateDocuments)({
+          _tag: "UpdateDocuments",
+          collection,
+          filter: yield* readFields(collection, "--filter", filter),
+          ...(yield* toChangeFields(yield* readFields(collection, "CHANGES", id)))
+        })
+        if (!unchecked) yield* warnUpdater(collection, operation)
+        const counts = yield* editAll(operation, { unchecked, yes })
+        return yield* report(
+          counts,
+          `updated ${formatNumber(counts.modified)} of ${plural(counts.matched, "matching document")}`
         )
-      const operation = yield* Schema.decodeUnknownEffect(UpdateDocuments)({
-        _tag: "UpdateDocuments",
+      }
+      if (filter !== undefined || changes === undefined || looksLikeFilter(id))
+        return yield* failCommand("give either ID and CHANGES, or CHANGES and --filter FILTER")
+      const parsedChanges = yield* readFields(collection, "CHANGES", changes)
+      const fields = replace ? { replace: parsedChanges } : yield* toChangeFields(parsedChanges)
+      const guard =
+        condition === undefined ? undefined : yield* readFields(collection, "--if", condition)
+      if (guard && !unchecked) yield* Effect.ignore(warnOfMistakes(collection, guard))
+      const operation = yield* Schema.decodeUnknownEffect(UpdateDocument)({
+        _tag: "UpdateDocument",
         collection,
-        filter: yield* readFields(collection, "--filter", filter),
-        ...(yield* toChangeFields(yield* readFields(collection, "CHANGES", id)))
+        id,
+        upsert,
+        ...ifRevField,
+        ...(guard && { if: guard }),
+        ...fields
       })
       if (!unchecked) yield* warnUpdater(collection, operation)
-      const counts = yield* editAll(operation, { unchecked, yes })
-      return yield* report(
-        counts,
-        `updated ${formatNumber(counts.modified)} of ${plural(counts.matched, "matching document")}`
-      )
-    }
-    if (filter !== undefined || changes === undefined || looksLikeFilter(id))
-      return yield* failCommand("give either ID and CHANGES, or CHANGES and --filter FILTER")
-    const parsedChanges = yield* readFields(collection, "CHANGES", changes)
-    const fields = replace ? { replace: parsedChanges } : yield* toChangeFields(parsedChanges)
-    const guard =
-      condition === undefined ? undefined : yield* readFields(collection, "--if", condition)
-    if (guard && !unchecked) yield* Effect.ignore(warnOfMistakes(collection, guard))
-    const operation = yield* Schema.decodeUnknownEffect(UpdateDocument)({
-      _tag: "UpdateDocument",
-      collection,
-      id,
-      upsert,
-      ...ifRevField,
-      ...(guard && { if: guard }),
-      ...fields
-    })
-    if (!unchecked) yield* warnUpdater(collection, operation)
-    const written = yield* edit(operation, unchecked)
-    // Only an upsert succeeds without a match.
-    const outcome =
-      written.matched === 0 ? "added" : written.modified === 0 ? "unchanged:" : "updated"
-    yield* report(written, `${outcome} ${id}`)
-  }, suggestCollection)
+      const written = yield* edit(operation, unchecked)
+      // Only an upsert succeeds without a match.
+      const outcome =
+        written.matched === 0 ? "added" : written.modified === 0 ? "unchanged:" : "updated"
+      yield* report(written, `${outcome} ${id}`)
+    },
+    skipTriggers,
+    suggestCollection
+  )
 ).pipe(
   describe(
     `Changes one document, or all that match a filter. Writes in atomic batches. The operators are ${operators.join(", ")}`,
@@ -181,24 +186,28 @@ export const deleteCommand = Command.make(
     ifRevField: ifRevFlag,
     unchecked
   },
-  Effect.fnUntraced(function* ({ collection, filter, id, ifRevField, unchecked, yes }) {
-    if (id !== undefined && filter === undefined && !looksLikeFilter(id))
-      return yield* report(
-        yield* edit({ _tag: "DeleteDocument", collection, id, ...ifRevField }, unchecked),
-        `deleted ${id}`
+  Effect.fnUntraced(
+    function* ({ collection, filter, id, ifRevField, unchecked, yes }) {
+      if (id !== undefined && filter === undefined && !looksLikeFilter(id))
+        return yield* report(
+          yield* edit({ _tag: "DeleteDocument", collection, id, ...ifRevField }, unchecked),
+          `deleted ${id}`
+        )
+      if (id !== undefined || filter === undefined || "ifRev" in ifRevField)
+        return yield* failCommand("give either an ID, with or without --if-rev, or --filter")
+      const { modified } = yield* editAll(
+        {
+          _tag: "DeleteDocuments",
+          collection,
+          filter: yield* readFields(collection, "--filter", filter)
+        },
+        { unchecked, yes }
       )
-    if (id !== undefined || filter === undefined || "ifRev" in ifRevField)
-      return yield* failCommand("give either an ID, with or without --if-rev, or --filter")
-    const { modified } = yield* editAll(
-      {
-        _tag: "DeleteDocuments",
-        collection,
-        filter: yield* readFields(collection, "--filter", filter)
-      },
-      { unchecked, yes }
-    )
-    yield* report({ modified }, `deleted ${plural(modified, "document")}`)
-  }, suggestCollection)
+      yield* report({ modified }, `deleted ${plural(modified, "document")}`)
+    },
+    skipTriggers,
+    suggestCollection
+  )
 ).pipe(
   describe(
     "Deletes one document, or all that match a filter. Writes in atomic batches",
@@ -211,18 +220,25 @@ export const deleteCommand = Command.make(
 export const drop = Command.make(
   "drop",
   { collection, yes, unchecked },
-  Effect.fnUntraced(function* ({ collection, ...flags }) {
-    const total = yield* (yield* Client).documents.count(collection)
-    const cascades =
-      (yield* fetchReferences).some(({ from, to }) => to === collection && from !== to) &&
-      (yield* listChecked([collection], flags.unchecked)).has(collection)
-    if (cascades) yield* editAll({ _tag: "DeleteDocuments", collection, filter: {} }, flags)
-    else if (!flags.yes) return yield* askForYes("delete", collection, total)
-    yield* announce(`drops "${collection}"`)
-    const dropped = yield* execute({ _tag: "DeleteCollection", collection })
-    const written = cascades ? { ...dropped, matched: total, modified: total } : dropped
-    yield* report(written, `dropped ${collection} with ${plural(written.modified, "document")}`)
-  }, suggestCollection)
+  Effect.fnUntraced(
+    function* ({ collection, ...flags }) {
+      const total = yield* (yield* Client).documents.count(collection)
+      const triggers = yield* Client.use(listTriggers)
+      const hasTriggers = triggers.some((each) => each.collection === collection)
+      const cascades =
+        (hasTriggers ||
+          (yield* fetchReferences).some(({ from, to }) => to === collection && from !== to)) &&
+        (yield* listChecked([collection], flags.unchecked)).has(collection)
+      if (cascades) yield* editAll({ _tag: "DeleteDocuments", collection, filter: {} }, flags)
+      else if (!flags.yes) return yield* askForYes("delete", collection, total)
+      yield* announce(`drops "${collection}"`)
+      const dropped = yield* execute({ _tag: "DeleteCollection", collection })
+      const written = cascades ? { ...dropped, matched: total, modified: total } : dropped
+      yield* report(written, `dropped ${collection} with ${plural(written.modified, "document")}`)
+    },
+    skipTriggers,
+    suggestCollection
+  )
 ).pipe(
   describe(
     "Deletes a collection with its documents and indexes",

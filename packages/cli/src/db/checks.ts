@@ -2,18 +2,33 @@
 import { Client } from "@distri/core"
 import { checkDocuments, editDocument, fetchShapes, noteEdit } from "@distri/core/client/editing"
 import { type Edit, formatIssues } from "@distri/core/cloud/EditServices"
+import { withoutTriggers } from "@distri/core/unstable/client/triggers"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import { booleanFlag } from "../Flags.ts"
 import type { LocatedDocument } from "../formats/jsonRecords.ts"
+import { note } from "../Output.ts"
 import { failCommand } from "../Program.ts"
 import * as Progress from "../Progress.ts"
 import { withDateAdvice } from "./dataPath.ts"
 
 export const unchecked = booleanFlag(
   "unchecked",
-  "Operates on documents as stored, bypassing the program's schema, upgrades and reference checks"
+  "Operates on documents as stored, bypassing the program's schema, upgrades, reference checks and triggers"
 )
+
+/** With `--unchecked`, lets the command write a collection that has triggers, and says which it skips (TG7). */
+export const skipTriggers = <A, E, R>(
+  command: Effect.Effect<A, E, R>,
+  flags: { readonly unchecked: boolean }
+) =>
+  flags.unchecked
+    ? Effect.provideServiceEffect(
+        command,
+        Client,
+        Client.use((client) => withoutTriggers(client, note))
+      )
+    : command
 
 const cure = "nothing was written; --unchecked stores it anyway"
 

@@ -226,7 +226,7 @@ const prepareLoad = Effect.fnUntraced(function* (
   isDropped: (collection: string, id: string) => boolean
 ) {
   const { documents } = yield* Client
-  const collections = all
+  const changed = all
     .filter(({ missing, replace }) => missing.size + replace.size > 0)
     .map((changes) => ({
       ...changes.source,
@@ -235,6 +235,7 @@ const prepareLoad = Effect.fnUntraced(function* (
         Stream.map((document) => Plan.withoutDangling(changes, document))
       )
     }))
+  const collections = yield* Whole.triggersFirst(changed)
   yield* Effect.catchTag(
     Backup.checkFiles(documents, collections, false),
     "BackupError",

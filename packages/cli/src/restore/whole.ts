@@ -3,6 +3,7 @@
  * bring back access or to cascade (BK20, BK21).
  */
 import { Backup, Client } from "@distri/core"
+import { listTriggers, withoutTriggers } from "@distri/core/unstable/client/triggers"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import * as Struct from "effect/Struct"
@@ -11,7 +12,7 @@ import { type Checked, idsOf, listChecked } from "../db/dataPath.ts"
 import * as Deletions from "../db/deletions.ts"
 import * as Loading from "../db/loading.ts"
 import { noteHints } from "../operator/Operator.ts"
-import { plural, report, reportAll, table } from "../Output.ts"
+import { note, plural, report, reportAll, table } from "../Output.ts"
 import { failCommand, warn } from "../Program.ts"
 import * as Progress from "../Progress.ts"
 import { grantsAccess, members, refuseOwnerless, users } from "./access.ts"
@@ -34,8 +35,10 @@ type Sources = ReadonlyArray<Plan.Source>
 const useFilter = `\nto keep references valid, restore the missing document first, or add --filter '{}', which previews and applies their "clear" or "cascade"`
 
 /** Returns no results after a dry run. */
-export const restore = Effect.fnUntraced(function* (sources: Sources, options: Options) {
-  const { documents } = yield* Client
+export const restore = Effect.fnUntraced(function* (given: Sources, options: Options) {
+  const sources = yield* triggersFirst(given)
+  const client = yield* Client
+  const { documents } = client
   const { all, drop, onConflict = "fail" } = options
   const names = sources.map(({ name }) => name)
   // The nodes refuse the id of a deleted document until its cascade has ended.
@@ -50,6 +53,7 @@ export const restore = Effect.fnUntraced(function* (sources: Sources, options: O
   const check = Effect.gen(function* () {
     if (!isExact && !options.restoreAccess)
       yield* refuseAccess(checked, sources, onConflict === "keep")
+    if (drop && checked.size > 0) yield* refuseTriggers(names)
     if (drop && checked.size > 0) yield* refuseCascades(checked, sources)
     const restored = sources.find(({ name }) => name === members)?.documents
     if (restored && checked.has(members))
@@ -70,7 +74,10 @@ export const restore = Effect.fnUntraced(function* (sources: Sources, options: O
   if (outcome === "answered") yield* check
   const total = sources.reduce((sum, { count }) => sum + count, 0)
   const onProgress = yield* Progress.counter("restoring", total)
-  return yield* Backup.restore(target, sources.map(withFilesChecked), {
+  // A full restore also brings back what the triggers have written.
+  const skipsTriggers = isExact || options.unchecked
+  const writer = skipsTriggers ? (yield* withoutTriggers(client, note)).documents : target
+  return yield* Backup.restore(writer, sources.map(withFilesChecked), {
     drop,
     onConflict,
     onProgress
@@ -150,6 +157,14 @@ export const prepare = (
     { origin: "backup", onConflict }
   ).pipe(Effect.map(({ documents }) => documents))
 
+/** A restored document then replaces what a trigger has written, instead of getting the same change twice (TG7). */
+export const triggersFirst = Effect.fnUntraced(function* (sources: Sources) {
+  const triggers = sources.length > 1 ? yield* Client.use(listTriggers) : []
+  const hasTrigger = ({ name }: Plan.Source) =>
+    triggers.some(({ collection, isHistory }) => collection === name && !isHistory)
+  return sources.toSorted((a, b) => Number(hasTrigger(b)) - Number(hasTrigger(a)))
+})
+
 export const withFilesChecked = (source: Plan.Source) => Struct.omit(source, ["mayHaveFiles"])
 
 const hasDocuments = (collection: string) =>
@@ -171,6 +186,14 @@ const refuseAccess = Effect.fnUntraced(function* (checked: Checked, all: Sources
         `${plural(count, "document")} of ${source.name} could bring back revoked access, so nothing was restored; add --restore-access to restore them too, or --filter '{}' to leave them out`
       )
   }
+})
+
+const refuseTriggers = Effect.fnUntraced(function* (names: ReadonlyArray<string>) {
+  const found = (yield* Client.use(listTriggers)).find((each) => names.includes(each.collection))
+  if (found !== undefined)
+    return yield* failCommand(
+      `--drop would skip the triggers of ${found.collection}, so nothing was restored; add --filter '{}', which deletes the documents one by one`
+    )
 })
 
 const refuseCascades = Effect.fnUntraced(function* (checked: Checked, sources: Sources) {
