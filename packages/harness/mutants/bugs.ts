@@ -11,6 +11,7 @@ import { bug } from "./patch.ts"
 import { queueBugs } from "./queueBugs.ts"
 import { scheduleBugs } from "./scheduleBugs.ts"
 import { storeBugs } from "./storeBugs.ts"
+import { triggerBugs } from "./triggerBugs.ts"
 
 /** In the consensus core. */
 export const raftBugs = {
@@ -460,6 +461,7 @@ export const bugs = {
   ...queueBugs,
   ...scheduleBugs,
   ...keepBugs,
+  ...triggerBugs,
   ...workflowBugs,
   ...storeBugs
 }

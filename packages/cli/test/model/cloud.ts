@@ -28,6 +28,7 @@ import { run } from "../inProcess.ts"
 import type { History } from "./history.ts"
 import { rules, sides } from "./model.ts"
 import { collectionOf, translate } from "./release.ts"
+import * as Triggers from "./triggers.ts"
 
 export type Action<A = any> = Effect.Effect<A, unknown, any>
 export type Engine = CloudNodeOptions<unknown>["engine"]
@@ -45,14 +46,17 @@ interface Task {
   result?: unknown
 }
 
-const makeProgram = ({ releases, steps }: History, index: number, tasks: Array<Task>) => {
+const makeProgram = (history: History, index: number, tasks: Array<Task>) => {
+  const { hasTriggers, releases, steps } = history
   const release = releases[index]!
   const collections = Record.map(release, (_, side) =>
     collectionOf(
       side,
-      releases.slice(0, index + 1).map((each) => each[side])
+      releases.slice(0, index + 1).map((each) => each[side]),
+      hasTriggers
     )
   )
+  const triggers = hasTriggers ? Triggers.partsOf(history, index, collections) : undefined
   const handler = (at: number) =>
     Effect.mapBoth(tasks[at]!.body, {
       onSuccess: (result) => void (tasks[at]!.result = result),
@@ -76,11 +80,11 @@ const makeProgram = ({ releases, steps }: History, index: number, tasks: Array<T
   })
   const app: App.App = (App.make as any)({
     api: [Run, Look],
-    collections,
-    handlers: [Run.toLayer(handler), Look.toLayer(handler), policies],
+    collections: [collections, triggers?.collections ?? []],
+    handlers: [Run.toLayer(handler), Look.toLayer(handler), policies, triggers?.handlers ?? []],
     workers: steps.some(({ kind }) => kind === "job") ? [worker] : []
   })
-  return { app, collections, index, release }
+  return { app, collections, index, release, triggers }
 }
 
 /** The commands find it in the place of `DistriNode.layer`, so they open no socket. */

@@ -151,6 +151,26 @@ const isAmbiguous = ({ cloud, history }: Run, step: Edit, error: string) => {
     : shapes[step.release]!.version === 1 && /also fits an earlier schema/.test(error)
 }
 
+/** A direct write that changes nothing may pass, or fail for its own reason. */
+const expectRefusal = Effect.fnUntraced(function* (run: Run, step: Step, write: Action) {
+  const exit = yield* Effect.exit(write)
+  yield* observe(run, "a direct write has skipped the triggers")
+  if (Exit.isFailure(exit) && /has triggers/.test(`${Cause.squash(exit.cause)}`))
+    count(run, step, "rejected")
+})
+
+/** A cascade fires the triggers of its documents as it reaches them, so a step that it outlasts is checked later. */
+const checkTriggers = Effect.fnUntraced(function* (run: Run) {
+  const { cloud, data } = run
+  const { triggers } = cloud.program()
+  if (triggers === undefined) return
+  if ((yield* cloud.operator.call(ListCascades, undefined)).length > 0) return
+  const [actual, expected] = [yield* cloud.query(triggers.read), triggers.expectedOf(data)]
+  yield* expectData("the sums differ", actual.sums, expected.sums)
+  yield* expectData("the history differs", actual.documents, expected.documents as Model.Data)
+  ;(run.tally["sums and history"] ??= { accepted: 0, rejected: 0, deferred: 0 }).accepted += 1
+})
+
 const edit = Effect.fnUntraced(function* (
   run: Run,
   step: Edit,
@@ -159,6 +179,8 @@ const edit = Effect.fnUntraced(function* (
   const { cloud, data: before, folder, history, log } = run
   // A client sees the documents that a cascade has yet to delete.
   if (step.kind === "direct" || step.kind === "transaction") yield* awaitCascades(run)
+  if (history.hasTriggers && (step.kind === "direct" || step.kind === "transaction"))
+    return yield* expectRefusal(run, step, perform(cloud, history, step, folder))
   const verdict = predict(run, step)
   const line = previewOf(cloud, step, folder)
   const preview = line === undefined ? undefined : yield* cloud.command(line)
@@ -213,8 +235,14 @@ const vanish = Effect.fnUntraced(function* (run: Run, step: Extract<Step, { id: 
   const isPossible = Model.find(run.data, id) && Model.remove(run.data, [id]).reasons.length === 0
   const deploys = meanwhile?.kind === "deploy"
   if (!isPossible) return deploys ? yield* take(run, meanwhile) : undefined
-  if (kind === "client")
-    yield* cloud.operator.collection(cloud.program().collections[side]).delete(id)
+  const direct = cloud.operator.collection(cloud.program().collections[side]).delete(id)
+  if (run.history.hasTriggers) {
+    if (kind === "client") yield* expectRefusal(run, step, direct)
+    const writes = [{ side, method: "delete", filter: { _id: id } }]
+    yield* edit(run, { kind: "system", writes, cascadedMax: 0 })
+    return meanwhile && (yield* take(run, meanwhile))
+  }
+  if (kind === "client") yield* direct
   else {
     const lifeMs = deploys ? 2000 : 500
     const changes: Fields = { set: { until: new Date((yield* Clock.currentTimeMillis) + lifeMs) } }
@@ -360,9 +388,11 @@ export const compare = (history: History, tally: Tally, engine?: Engine) => {
     for (const step of history.steps) {
       ;[steps, place] = [steps + 1, step.kind]
       yield* take(run, step)
+      if (history.hasTriggers) yield* checkTriggers(run)
     }
     place = "end"
     yield* checkStored(run)
+    yield* checkTriggers(run)
   })
   return Effect.flatMap(platform, (services) => Effect.provideContext(program, services)).pipe(
     Effect.catchCause((cause) => {

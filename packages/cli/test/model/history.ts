@@ -34,6 +34,8 @@ export interface History {
   /** That of the operator's writes. */
   readonly cascadedMax: number
   readonly migrateAfter: 1 | false
+  /** See `triggers.ts`. */
+  readonly hasTriggers?: boolean
   readonly releases: ReadonlyArray<Release>
   readonly initial: Data
   readonly steps: ReadonlyArray<Step>

@@ -7,6 +7,7 @@ import type { Tally } from "./compare.ts"
 import { withDefaultSteps } from "./defaults.ts"
 import { generate } from "./history.ts"
 import { check, checkOnPostgres, report, shrink } from "./search.ts"
+import { withTriggers } from "./triggers.ts"
 
 const help = `Sends generated writes through every entry point, and compares the documents with a model.
 
@@ -15,6 +16,7 @@ const help = `Sends generated writes through every entry point, and compares the
   --seeds N   how many histories (200)
   --from N    the first seed (1)
   --steps N   ends each history after that many of its about 32 steps
+  --triggers  adds a trigger that keeps a sum, and a history
   --all       lists every failure, instead of shrinking the first
   --postgres  runs on a PostgreSQL server that it starts, in real time and without shrinking`
 
@@ -24,6 +26,7 @@ const { values } = parsed({
     from: { type: "string", default: "1" },
     steps: { type: "string", default: "100" },
     all: { type: "boolean" },
+    triggers: { type: "boolean" },
     postgres: { type: "boolean" },
     help: { type: "boolean" }
   }
@@ -35,7 +38,8 @@ const search = Effect.fnUntraced(function* (from: number, seeds: number, steps: 
   const tally: Tally = {}
   let passed = 0
   for (let seed = from; seed < from + seeds; seed += 1) {
-    const whole = withDefaultSteps(generate(seed))
+    const drawn = withDefaultSteps(generate(seed))
+    const whole = values.triggers ? withTriggers(drawn) : drawn
     const history = { ...whole, steps: whole.steps.slice(0, steps) }
     const failure = yield* server
       ? checkOnPostgres(server.url, history, tally)

@@ -113,7 +113,11 @@ const upgradeOf = (from: Shape, to: Shape) => {
 }
 
 /** `shapes`: those of all releases so far. */
-export const collectionOf = (side: Side, shapes: ReadonlyArray<Shape>): any => {
+export const collectionOf = (
+  side: Side,
+  shapes: ReadonlyArray<Shape>,
+  hasTriggers = false
+): any => {
   const shape = shapes.at(-1)!
   // One collection renames its indexes with their fields, and the other does not.
   const indexOn = (keys: ReadonlyArray<string>) => ({
@@ -126,7 +130,7 @@ export const collectionOf = (side: Side, shapes: ReadonlyArray<Shape>): any => {
       indexOn(["org", "price"]),
       ...(shape.unique.length > 0 ? [{ ...indexOn(shape.unique), unique: true }] : [])
     ],
-    expires: nameIn(shape, "until"),
+    ...(hasTriggers ? { triggers: ["sum"] } : { expires: nameIn(shape, "until") }),
     references: translate(
       shape,
       Record.map(references, ({ onDelete }, field) => ({ to: targetOf(side, field), onDelete }))

@@ -53,5 +53,5 @@ export const report = (
       steps: steps.slice(0, failure.steps),
       log: failure.log
     }).flatMap(([title, items]) => [`${title}:`, ...items.map(lineOf)]),
-    `to repeat and shrink it: pnpm check model --from ${seed} --seeds 1`
+    `to repeat and shrink it: pnpm check model --from ${seed} --seeds 1${settings.hasTriggers ? " --triggers" : ""}`
   ].join("\n")

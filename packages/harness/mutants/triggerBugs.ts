@@ -1,0 +1,17 @@
+/** Deliberate bugs: paths that skip a trigger. `bugs.ts` explains them. */
+import { bug } from "./patch.ts"
+
+export const triggerBugs = {
+  /** The leader commits the steps of a large cascade directly. */
+  sweepSkipsTriggers: bug("TG8", [
+    "core/src/cloud/internal/data/part.ts",
+    "commitWithTriggers(host, migrator.runner)",
+    "commitWithTriggers({ ...host, triggers: { of: () => undefined } }, migrator.runner)"
+  ]),
+  /** A cascade within a mutation fires nothing. */
+  cascadeSkipsTriggers: bug("TG8", [
+    "core/src/functions/transaction/triggers.ts",
+    "const isReplaced =",
+    "if (isCascade) return\nconst isReplaced ="
+  ])
+}
