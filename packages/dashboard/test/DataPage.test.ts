@@ -5,7 +5,7 @@ import { Effect, Option } from "effect"
 import { Platform } from "../../gateway/test/support.ts"
 import { openPage, type Page, skipIfMissing } from "../../harness/chromium.ts"
 import { accessibilityViolations } from "./accessibility.ts"
-import { hash, startData, ticket } from "./dataSupport.ts"
+import { hash, startData, ticket, withHistory } from "./dataSupport.ts"
 import { markup } from "./support.ts"
 
 type Data = Effect.Success<ReturnType<typeof startData>>
@@ -21,11 +21,15 @@ const helpersOf = (page: Page) => ({
   field: (name: string) => page.getByLabel(name, { exact: true })
 })
 
-const test = (name: string, body: (page: Page, data: Data) => Promise<void>) =>
+const test = (
+  name: string,
+  body: (page: Page, data: Data) => Promise<void>,
+  others?: typeof withHistory
+) =>
   it.live(`${name}`, (context) => {
     skipIfMissing(context)
     return Effect.gen(function* () {
-      const data = yield* startData({ allowEdits: true, interval: "200 millis" })
+      const data = yield* startData({ allowEdits: true, interval: "200 millis" }, others)
       const { page, problems } = yield* openPage
       yield* Effect.promise(async () => {
         await page.emulateMedia({ reducedMotion: "reduce" })
@@ -138,3 +142,27 @@ test("[DA5] markup in an id, a name, a value or an error stays text", async (pag
   assert.strictEqual(await page.locator("img").count(), 0)
   assert.notStrictEqual(await page.title(), "run")
 })
+
+test(
+  "[TG10] [TG11] a document shows its history, which names the dashboard and outlasts a delete",
+  async (page, data) => {
+    const { field, press, shows } = helpersOf(page)
+    await page.goto(`${data.url}/#/data/notes`)
+    await press("Add a document")
+    await field("_id").fill("n1")
+    await field("text").fill("first")
+    await field("isPinned").selectOption("true")
+    await press("Add")
+    await shows(".history li", "Added by operator dashboard")
+    await field("text").fill(markup)
+    await press("Save")
+    await shows(".history li:first-child del", "first")
+    assert.strictEqual(await page.textContent(".history ins"), JSON.stringify(markup))
+    page.once("dialog", (dialog) => dialog.accept())
+    await press("Delete")
+    await shows(".empty", "No documents.")
+    await page.goto(`${data.url}/#/data/notes/n1`)
+    await shows(".history li:first-child", "Deleted")
+  },
+  withHistory
+)

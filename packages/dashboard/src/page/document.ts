@@ -4,6 +4,7 @@ import type { Status } from "../internal/api.ts"
 import { type Document, Following, type Shapes } from "./dataSource.ts"
 import { download, filesIn, filterHref, targetHref, valuesAt } from "./dataValues.ts"
 import { changesBetween, describeChanges, type Fields, merge } from "./documentChanges.ts"
+import { type History, historyView } from "./documentHistory.ts"
 import { h, type View } from "./dom.ts"
 import { isObject, jsonShape, ShapeForm } from "./form.ts"
 import { Refused, requestJson } from "./http.ts"
@@ -59,6 +60,8 @@ export class DocumentEditor {
   #isSaving = false
   #error: string | undefined
   #notice: string | undefined
+  #history: History | undefined
+  #historyLimit = 20
 
   constructor(
     [collection, id]: readonly [string, string | undefined],
@@ -118,7 +121,8 @@ export class DocumentEditor {
         { role: "status", class: "ok" },
         this.#isSaving ? "Saving…" : !this.#isChanged && this.#notice
       ),
-      this.#referrersView()
+      this.#referrersView(),
+      this.#history && historyView(this.#history, () => this.#loadHistory(null, 100))
     )
   }
 
@@ -209,7 +213,22 @@ export class DocumentEditor {
     return notes.length > 0 && h("div", { class: "tools" }, ...notes)
   }
 
+  async #loadHistory(signal: AbortSignal | null, more = 0) {
+    const limit = String((this.#historyLimit += more))
+    const query = { collection: this.#collection, id: this.#id!, limit }
+    try {
+      this.#history = await requestJson<History>("history", query, { signal })
+    } catch (error) {
+      this.#error = (error as Error).message
+    }
+  }
+
   async #load(signal: AbortSignal | null) {
+    await this.#loadDocument(signal)
+    if (this.#history?.entries !== null) await this.#loadHistory(signal)
+  }
+
+  async #loadDocument(signal: AbortSignal | null) {
     const query = { collection: this.#collection, id: this.#id! }
     try {
       const loaded = await requestJson<Loaded>("document", query, { signal })

@@ -6,6 +6,8 @@ import { checkDocuments, editDocument, fetchShapes, ifAvailable } from "@distri/
 import { describeEdit, type Edit } from "@distri/core/cloud/EditServices"
 import { ReadFile } from "@distri/core/functions/files/ReadFile"
 import { decodeUtf8 } from "@distri/core/rpc/codec/JsonCodec"
+import { OperatorName } from "@distri/core/unstable/client/operatorName"
+import { readHistory, withoutTriggers } from "@distri/core/unstable/client/triggers"
 import {
   badRequest,
   bytesType,
@@ -32,6 +34,7 @@ export const documentRoutes = (
 ): ReadonlyArray<Route> => [
   readingRoute("shapes", (exchange) => sendShapes(client, exchange)),
   readingRoute("document", (exchange) => sendDocument(client, exchange)),
+  readingRoute("history", (exchange) => sendHistory(client, exchange)),
   readingRoute("file", (exchange) => sendFile(client, exchange)),
   {
     method: "POST",
@@ -64,6 +67,20 @@ const sendDocument = Effect.fnUntraced(function* (client: Client["Service"], exc
       secrets: Object.keys(document).filter((field) => isSecret(collection, field))
     })
   )
+})
+
+const decodeHistory = queryDecoder({
+  collection: Schema.String,
+  id: Schema.String,
+  limit: Schema.Natural
+})
+
+/** A deleted document has a history too. */
+const sendHistory = Effect.fnUntraced(function* (client: Client["Service"], exchange: Exchange) {
+  const { collection = "", id: documentId = "", limit = 20 } = yield* decodeHistory(exchange)
+  const found = yield* readHistory(client, collection, { documentId }, limit + 1)
+  const [entries, hasMore] = [found?.slice(0, limit) ?? null, (found?.length ?? 0) > limit]
+  yield* exchange.sendJson(JSON.stringify({ entries, hasMore }))
 })
 
 const asProgramReads = Effect.fnUntraced(function* (
@@ -140,7 +157,10 @@ const edit = Effect.fnUntraced(function* (client: Client["Service"], exchange: E
   const request = yield* readRequest(exchange)
   yield* refuseSecrets(request.collection, fieldsOf(request))
   const operation = toEdit(request)
-  const id = yield* editDocument(client, operation, { unchecked: request.unchecked === true }).pipe(
+  const unchecked = request.unchecked === true
+  const writer = unchecked ? yield* withoutTriggers(client) : client
+  const id = yield* editDocument(writer, operation, { unchecked }).pipe(
+    Effect.provideService(OperatorName, "dashboard"),
     Effect.flatMap(({ isLogged, written }) => {
       const id = "id" in operation ? operation.id : written.id!
       return Effect.as(isLogged ? Effect.void : audit(describeEdit(operation, id)), id)
