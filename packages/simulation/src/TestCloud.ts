@@ -19,6 +19,10 @@ import { CloudNode, type CloudNodeOptions } from "@distri/core/cloud/CloudNode"
 import * as Collection from "@distri/core/database/collection/Collection"
 import { Database } from "@distri/core/database/node/Database"
 import { rawOf } from "@distri/core/unstable/database/node/RawDatabase"
+import type { DbRead } from "@distri/core/functions/DbRead"
+import type { DbWrite } from "@distri/core/functions/DbWrite"
+import { asSystem } from "@distri/core/functions/System"
+import * as LocalMutations from "@distri/core/unstable/functions/node/LocalMutations"
 import * as DroppedWrites from "@distri/core/functions/DroppedWrites"
 import { Load } from "@distri/core/rpc/Load"
 import type { MiddlewareOf } from "@distri/core/rpc/Service"
@@ -32,6 +36,7 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Random from "effect/Random"
 import * as References from "effect/References"
+import type * as Result from "effect/Result"
 import type * as Rpc from "effect/rpc/Rpc"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 // oxlint-disable-next-line eslint/no-restricted-imports -- it reads only the source of the program
@@ -94,6 +99,27 @@ export const collection = <S extends Collection.DocumentSchema>(
     const stored = Collection.over(rawOf(database).documents, definition)
     return Effect.as(Effect.orDie(stored.create), stored)
   })
+
+/**
+ * Runs `block` as a mutation, without rules. Use it to arrange a collection that has triggers, which refuses the writes
+ * of `collection`.
+ *
+ * @category combinators
+ */
+export const mutate = <A, E, R>(
+  block: Effect.Effect<A, E, R>
+): Effect.Effect<A, E, Exclude<R, DbRead | DbWrite> | Database> =>
+  Effect.gen(function* () {
+    // The stored outcome is a text. The last run is the one that counts.
+    let last!: Result.Result<A, E>
+    const keeping = Effect.flatMap(Effect.result(asSystem(block)), (result) =>
+      (last = result)._tag === "Success" ? Effect.succeed("") : Effect.fail("")
+    )
+    yield* (yield* LocalMutations.make)("TestCloud.mutate", keeping as never).pipe(
+      Effect.catch((error) => (typeof error === "string" ? Effect.void : Effect.die(error)))
+    )
+    return yield* Effect.fromResult(last)
+  }).pipe(Effect.scoped)
 
 type App = MakeNode<CloudNode, unknown, unknown>
 

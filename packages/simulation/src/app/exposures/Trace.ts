@@ -4,6 +4,7 @@
  *
  * A rule runs in a context of its own, which has no `Origin`. So what it reads is not taken for the call's.
  */
+import type * as Collection from "@distri/core/database/collection/Collection"
 import type { FunctionHost } from "@distri/core/database/node/FunctionHost"
 import type { Intermediary } from "@distri/core/unstable/functions/node/Inspection"
 import { Acting, CurrentPlace } from "@distri/core/rpc/Actor"
@@ -84,6 +85,8 @@ export class Tracer {
       handler: (name, handler, args) => {
         const flow = this.originOf(name, args[0])
         const running = inner.handler(name, handler, args)
+        const [, collection] = /^the trigger ".*" of "(.*)"$/s.exec(name) ?? []
+        if (collection) return Effect.andThen(this.recordChange(collection, args[0]), running)
         return flow ? Effect.provideService(running, Origin, flow) : running
       },
       db: (name, method, args) =>
@@ -125,6 +128,17 @@ export class Tracer {
   emit(output: Omit<Output, "state">): void {
     const state = this.host()?.current()
     if (state) this.outputs.add({ ...output, state })
+  }
+
+  /** A trigger gets a document that the caller may have no right to read, as in a cascade. */
+  private recordChange(collection: string, change: unknown) {
+    const { after, before, id } = change as Collection.Change<unknown>
+    return Effect.withFiber(({ context }) => {
+      const flow = this.flowIn(context)
+      const call = { args: [id], result: before ?? after, isRuled: false, isLate: false }
+      if (flow) this.record(flow, `db(${collection}).get`, call)
+      return Effect.void
+    })
   }
 
   private noteControl<A, E>(
