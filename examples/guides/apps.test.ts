@@ -1,6 +1,6 @@
 /** Runs the applications of the guides, which the compiler alone would not show to start. */
 import { assert, it } from "@effect/vitest"
-import { Batch, Client, CloudNode, Mutation, Query } from "distri"
+import { Batch, Client, CloudNode, db, Mutation, Query } from "distri"
 import { App } from "distri/app"
 import { Gateway } from "distri/gateway"
 import { TestCloud } from "distri/simulation"
@@ -28,6 +28,7 @@ import { Articles, Comments, Me, Products } from "./shop.ts"
 import * as Tenants from "./tenants.ts"
 import { Compress } from "./threads/api.ts"
 import * as Threaded from "./threads/app.ts"
+import * as Triggers from "./triggers.ts"
 import * as Webhook from "./webhook.ts"
 import * as Workflows from "./workflows.ts"
 
@@ -215,4 +216,36 @@ it.effect("[TH7] a job and a batch call a threaded service, which needs no mock"
       [7, 1]
     )
   }).pipe(Effect.provide(TestCloud.layer(Threaded.app)))
+)
+
+it.effect(
+  "[TG2] [TG10] triggers keep a sum, a job and a history, and a backfill repairs the sum",
+  () =>
+    Effect.gen(function* () {
+      const { Backfill, Customers, Me, OrderChanges, Reminders, SaveOrder, Totals } = Triggers
+      const [client, totals] = [yield* Client, yield* TestCloud.collection(Totals)]
+      const save = (_id: string, cents: number, isPaid: boolean) =>
+        Me.as({ id: "ada" })(client.call(SaveOrder, { _id, cents, isPaid }))
+      const isTotal = (cents: number) => Effect.map(totals.count({ cents }), (count) => count === 1)
+      yield* Effect.all([save("a", 5, false), save("b", 2, false), save("a", 7, true)])
+      assert.isTrue(yield* isTotal(9))
+      const changesFor = (id: string) => Me.as({ id })(client.call(OrderChanges, { orderId: "a" }))
+      const [latest] = yield* changesFor("ada")
+      assert.deepInclude(latest, { user: "ada", service: "SaveOrder" })
+      assert.deepEqual(latest!.changes[0], { field: "cents", before: 5, after: 7 })
+      assert.isEmpty(yield* changesFor("bob"))
+
+      yield* totals.update("ada", { set: { cents: 0 } })
+      yield* client.call(Backfill, undefined)
+      yield* eventually(isTotal(9))
+
+      yield* save("c", 1, false)
+      const withdraw = (id: string) => TestCloud.mutate(Reminders.withdraw(id))
+      assert.deepEqual([yield* withdraw("a"), yield* withdraw("b")], [false, true])
+      yield* TestCloud.mutate(db(Customers).delete("ada"))
+      assert.deepEqual([yield* withdraw("c"), yield* totals.count({})], [false, 0])
+      assert.isEmpty(yield* changesFor("ada"))
+      const missing = yield* Effect.flip(TestCloud.mutate(db(Customers).delete("ada")))
+      assert.strictEqual(missing._tag, "DocumentNotFound")
+    }).pipe(Effect.provide(TestCloud.layer(Triggers.app)))
 )
