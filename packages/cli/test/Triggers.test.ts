@@ -3,7 +3,7 @@
 import { assert, it, vi } from "@effect/vitest"
 import { Effect } from "effect"
 import { join } from "node:path"
-import { program } from "../../core/test/functions/triggering.ts"
+import { program } from "../../harness/orders.ts"
 import { newFolder } from "../../harness/newFolder.ts"
 import { startNode } from "./inProcess.ts"
 

@@ -167,7 +167,7 @@ const checkTriggers = Effect.fnUntraced(function* (run: Run) {
   if ((yield* cloud.operator.call(ListCascades, undefined)).length > 0) return
   const [actual, expected] = [yield* cloud.query(triggers.read), triggers.expectedOf(data)]
   yield* expectData("the sums differ", actual.sums, expected.sums)
-  yield* expectData("the history differs", actual.documents, expected.documents as Model.Data)
+  yield* expectData("the history differs", actual.documents, expected.documents as never)
   ;(run.tally["sums and history"] ??= { accepted: 0, rejected: 0, deferred: 0 }).accepted += 1
 })
 

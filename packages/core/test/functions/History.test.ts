@@ -8,7 +8,7 @@ import { Triggers } from "../../src/database/node/internal/triggers.ts"
 import { asSystem, Collection, db, History, StoredFile, User } from "../../src/index.ts"
 import { bodyOf, type Cloud, Look, look, many, test } from "./mutations.ts"
 import { range } from "./topics.ts"
-import { Clerks, OrderHistory, Orders, program, Shops } from "./triggering.ts"
+import { Clerks, OrderHistory, Orders, program, Shops } from "../../../harness/orders.ts"
 
 const [orders, entries] = [db(Orders), db(OrderHistory)]
 

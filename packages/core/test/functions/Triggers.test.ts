@@ -1,6 +1,7 @@
 /** Triggers. The command line has its tests in `cli`, with the model test of all entry points. */
+import { date } from "@distri/store/value/Compare"
 import { assert, it } from "@effect/vitest"
-import { Context, DateTime, Effect, Layer, Option, Schedule, Schema, Stream } from "effect"
+import { type Context, DateTime, Effect, Layer, Option, Schedule, Schema, Stream } from "effect"
 import { onEngines, onPostgres } from "../../../harness/tags.ts"
 import { Migrate } from "../../src/cloud/DataServices.ts"
 import { ListTriggers } from "../../src/cloud/TriggerServices.ts"
@@ -21,10 +22,13 @@ import {
   program,
   Shops,
   Totals
-} from "./triggering.ts"
+} from "../../../harness/orders.ts"
 
 const { Int, String: _id } = Schema
 const [orders, shops] = [db(Orders), db(Shops)]
+
+const order = (id: string, cents: number) => ({ _id: id, shop: "s", cents })
+const set = (cents: number) => orders.update("a", { set: { cents } })
 
 const run = (cloud: Cloud, ...steps: Array<Effect.Effect<unknown, unknown, unknown>>) =>
   cloud.run(bodyOf(Effect.as(Effect.all(steps), "done")))
@@ -73,7 +77,7 @@ it("[TG1] a collection that expires may have a trigger on adds and updates", () 
 
 test("[TG1] a node does not write a collection with triggers that it does not list", function* (cloud) {
   const Notes = Collection.make("notes", { ...plain, triggers: ["a"] })
-  assert.equal(yield* run(cloud, db(Notes).add({ until: new Date(0) })), "ServiceFailed")
+  assert.equal(yield* run(cloud, db(Notes).add({ until: date(0) })), "ServiceFailed")
   assert.include(cloud.takeLog(), "notes has triggers, which this node does not know")
 })
 
@@ -82,7 +86,6 @@ test("[TG1] a node does not write a collection with triggers that it does not li
   test(
     "[TG2] each method of db fires once for each document that it changes",
     function* (cloud) {
-      const order = (id: string, cents: number) => ({ _id: id, shop: "s", cents })
       const cases = [
         [orders.addAll([order("b", 2), order("c", 3)]), "b undefined>2,c undefined>3"],
         [orders.update("a", { inc: { cents: 4 } }), "a 1>5"],
@@ -126,7 +129,6 @@ onPostgres(test)(
   "[TG3] a write by id conflicts with a change of the document that its trigger has seen",
   function* (cloud) {
     yield* open(cloud)
-    const set = (cents: number) => orders.update("a", { set: { cents } })
     const meanwhile = yield* once(run(cloud, set(50)))
     yield* run(cloud, Effect.sleep(1), set(7), meanwhile)
     assert.equal(yield* totalOf(cloud), 7)
@@ -338,7 +340,7 @@ test(
     yield* run(cloud, db(Prices).update("a", { inc: { cents: 5 } }))
     yield* Stream.runDrain(cloud.client.stream(Migrate, { collection: "prices", force: true }))
     assert.equal(yield* cloud.client.documents.count("prices", { cents: { $gte: 100 } }), 2)
-    yield* run(cloud, db(Prices).replace({ _id: "invalid", cents: 3, made: new Date(0) }))
+    yield* run(cloud, db(Prices).replace({ _id: "invalid", cents: 3, made: date(0) }))
     assert.deepEqual([...seen], ["a 100>105", "invalid undefined>3"])
     assert.include(cloud.takeLog(), `treats "invalid" as missing`)
   },

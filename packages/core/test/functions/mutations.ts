@@ -53,6 +53,9 @@ export const bodyOf = (step: Effect.Effect<unknown, unknown, unknown>): Body =>
 /** `layers` are provided to each node, beside its handlers. */
 type Options = Partial<CloudNodeOptions> & { readonly layers?: Layer.Layer<never> }
 
+const withLayers = <A, E, R>(effect: Effect.Effect<A, E, R>, given: Layer.Layer<never>) =>
+  given === Layer.empty ? effect : Effect.provide(effect, given)
+
 const start = Effect.fnUntraced(function* (
   size: number,
   { layers = Layer.empty, ...options }: Options,
@@ -77,8 +80,6 @@ const start = Effect.fnUntraced(function* (
       Services.add(Run, RunToo, Look, Guarded) as never
     )
   )
-  const withLayers = <A, E, R>(effect: Effect.Effect<A, E, R>, given: Layer.Layer<never>) =>
-    given === Layer.empty ? effect : Effect.provide(effect, given)
   const nodes = yield* withHandlers(withLayers(network.startAll(ports, options), layers))
   const leader = yield* leaderOf(nodes)
   const client = yield* startClient(ports, size)

@@ -2,7 +2,7 @@
 import * as Effect from "effect/Effect"
 import { documentMaxBytes } from "@distri/store/command/Limits"
 import * as Base64 from "@distri/store/value/Base64"
-import { date, equals } from "@distri/store/value/Compare"
+import { date, equals, isDate } from "@distri/store/value/Compare"
 import type { Fields, Value } from "@distri/store/value/Value"
 import type { Any, Author, TriggerAction } from "../../database/collection/Collection.ts"
 import { Acting, system } from "../../rpc/Actor.ts"
@@ -95,7 +95,7 @@ const changesOf = (fields: ReadonlyArray<string>, { after = {}, before = {}, byt
 
 const toJson = (value: Value): Value => {
   if (typeof value !== "object" || value === null) return value
-  if (value instanceof Date) return value.toISOString()
+  if (isDate(value)) return value.toISOString()
   if (value instanceof Uint8Array) return Base64.encode(value)
   return Array.isArray(value)
     ? value.map(toJson)

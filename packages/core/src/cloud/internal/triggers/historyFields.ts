@@ -1,6 +1,6 @@
 /** Checks the fields of a history against the schema of its collection (TG12). */
 import { identity } from "effect/Function"
-import * as SchemaAST from "effect/SchemaAST"
+import type * as SchemaAST from "effect/SchemaAST"
 import type { Any } from "../../../database/collection/Collection.ts"
 import { declaredFieldsOf, schemaAt } from "../../../database/collection/internal/schemaFields.ts"
 import { isStoredFile } from "../../../database/protocol/StoredFile.ts"

@@ -1,6 +1,6 @@
 /** Orders with a trigger that keeps a sum for each shop, and with a history. */
-import { Effect, Layer, Schema } from "effect"
-import { Collection, db, History } from "../../src/index.ts"
+import { Effect, type Layer, Schema } from "effect"
+import { Collection, db, History } from "../core/src/index.ts"
 
 const { Int, optionalKey, String: _id } = Schema
 
