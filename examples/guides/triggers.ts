@@ -68,7 +68,7 @@ export class OrderHistory extends History.make("order-history", {
   retention: "90 days"
 }) {}
 
-const historyRules = OrderHistory.rules(Me, { read: (me) => Effect.succeed({ customerId: me.id }) })
+const historyRules = OrderHistory.rules(Me, { read: (me) => Effect.succeed({ tenant: me.id }) })
 
 export class OrderChanges extends Query.make("OrderChanges", {
   user: Me,

@@ -1,12 +1,13 @@
 /** The routes of the page Data. */
 import { Load } from "@distri/core"
 import { editDocument } from "@distri/core/client/editing"
+import { OperatorName } from "@distri/core/unstable/client/operatorName"
 import { assert, it } from "@effect/vitest"
 import { Effect, Option } from "effect"
 import { long } from "../../harness/tags.ts"
 import { Platform } from "../../gateway/test/support.ts"
 import { isSecret } from "../src/internal/secrets.ts"
-import { hash, startData, ticket } from "./dataSupport.ts"
+import { hash, startData, ticket, withHistory } from "./dataSupport.ts"
 import { send } from "./support.ts"
 
 const test = (name: string, body: () => Generator<Effect.Effect<any, any, any>, void, any>) =>
@@ -172,3 +173,12 @@ long(test)(
     yield* editDocument(client, { _tag: "AddDocument", ...editOf(20_000, "a") })
   }
 )
+
+long(test)("[TG10] an edit names the operator who has started the dashboard", function* () {
+  const starting = startData({ allowEdits: true }, withHistory)
+  const { url } = yield* Effect.provideService(starting, OperatorName, "grace")
+  const document = { _id: "n", text: "a", isPinned: false }
+  yield* post(url, { _tag: "add", collection: "notes", document })
+  const { entries } = yield* get(url, "history?collection=notes&id=n")
+  assert.strictEqual(entries[0].operator, "grace")
+})

@@ -1,5 +1,7 @@
 import { assert } from "@effect/vitest"
-import { Effect, Option } from "effect"
+import { Client, CloudNode, Collection, History } from "@distri/core"
+import { Context, Effect, Layer, Option } from "effect"
+import { RpcGroup } from "effect/rpc"
 import { Notes, start, startGateway, test, testBoth } from "./support.ts"
 
 const notes = "/collections/notes"
@@ -217,4 +219,24 @@ test("[GW2] text that looks like HTML, a formula, a header or an event stays tex
     assert.deepStrictEqual((yield* send(`GET ${headers.location}`)).json, note)
     assert.deepStrictEqual((yield* next).data.after, note)
   }
+})
+
+test("[TG6] a collection with triggers is read, but not written", function* () {
+  const of = Collection.make("notes", { document: Notes.document })
+  const collections = [of, History.make("changes", { of, fields: ["text"], retention: "1 day" })]
+  const Node = CloudNode.layer(RpcGroup.make(), { listen: "127.0.0.1:0", collections })
+  const { address } = Context.get(yield* Layer.build(Node), CloudNode)
+  const client = Context.get(yield* Layer.build(Client.layer({ seeds: [address] })), Client)
+  const { send } = yield* startGateway(client)
+  for (const [line, body] of [
+    [`POST ${notes}`, { text: "a" }],
+    [`PUT ${notes}/a`, { text: "a" }],
+    [`PATCH ${notes}/a`, { inc: { stars: 1 } }],
+    [`DELETE ${notes}/a`]
+  ] as const) {
+    const { json, status } = yield* send(line, body)
+    assert.strictEqual(status, 400, line)
+    assert.include(JSON.stringify(json), "a direct write would skip")
+  }
+  assert.strictEqual((yield* send(`GET ${notes}`)).status, 200)
 })

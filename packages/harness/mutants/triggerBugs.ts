@@ -6,12 +6,12 @@ export const triggerBugs = {
   sweepSkipsTriggers: bug("TG8", [
     "core/src/cloud/internal/data/part.ts",
     "commitWithTriggers(host, migrator.runner)",
-    "commitWithTriggers({ ...host, triggers: { of: () => undefined } }, migrator.runner)"
+    "commitWithTriggers({ ...host, triggers: { of: () => false } }, migrator.runner)"
   ]),
   /** A cascade within a mutation fires nothing. */
   cascadeSkipsTriggers: bug("TG8", [
     "core/src/functions/transaction/triggers.ts",
-    "const isReplaced =",
-    "if (isCascade) return\nconst isReplaced ="
+    "const [isReplaced, isForeign] =",
+    "if (isCascade) return\nconst [isReplaced, isForeign] ="
   ])
 }

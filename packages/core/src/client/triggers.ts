@@ -68,7 +68,9 @@ export const readHistory = Effect.fnUntraced(function* (
   if (histories.length === 0) return undefined
   const entries: Array<Entry> = []
   for (const { name } of histories) {
-    const query = { collection: name, filter, sort: [["at", -1]] as const }
+    // With a tenant, no index begins with `at`, but the ids begin with the time.
+    const sort = [["documentId" in filter ? "at" : "_id", -1]] as const
+    const query = { collection: name, filter, sort }
     const enough = entries.length + limit
     let cursor: string | undefined
     do {

@@ -83,7 +83,9 @@ export class EditDocuments extends Service.make("distri/EditDocuments", {
     matched: Schema.Natural,
     modified: Schema.Natural,
     absent: Schema.Array(Absent),
-    clashes: Schema.Array(Clash)
+    clashes: Schema.Array(Clash),
+    /** The collections that the handlers of triggers have written in a dry run, if any. */
+    triggered: Schema.optionalKey(Schema.Array(Schema.String))
   }),
   error: EditRefused
 }) {}

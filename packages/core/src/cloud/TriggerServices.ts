@@ -14,7 +14,11 @@ export class ListTriggers extends Service.make("distri/ListTriggers", {
       name: Schema.String,
       isHistory: Schema.Boolean,
       on: Schema.Array(Schema.String),
-      /** With `asksOthers`, a sentence for each node that may lack a trigger of the collection. */
+      /** Those of a history. */
+      fields: Schema.optionalKey(Schema.Array(Schema.String)),
+      /** False if the answering node knows it only from another node, or because it is in force. */
+      isDeclared: Schema.Boolean,
+      /** With `asksOthers`, the reasons why a write may still skip it, or why some nodes cannot write. */
       dissent: Schema.Array(Schema.String)
     })
   )

@@ -18,6 +18,7 @@ import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import * as Collection from "../database/collection/Collection.ts"
 import * as Checked from "../Options.ts"
+import { asSystem } from "./System.ts"
 import { DbWrite } from "./DbWrite.ts"
 
 /** The values have their stored form as JSON: a date is an ISO string, and bytes are Base64. */
@@ -39,28 +40,28 @@ const entryFields = {
   until: Schema.Date,
   user: Schema.optionalKey(Schema.String),
   operator: Schema.optionalKey(Schema.String),
+  /** Absent if the history had no tenant then, or the document named none that exists. */
+  tenant: Schema.optionalKey(Schema.String),
   service: Schema.String,
   changes: Schema.Array(Change),
   isErased: Schema.optionalKey(Schema.Boolean)
 }
 
 /** The schema of an entry. `user`, `operator` and `service` are those of `Collection.Author`. @category models */
-export type Entry<Tenant extends string = never> = Schema.Struct<
-  typeof entryFields & { readonly [Field in Tenant]: typeof Schema.String }
->
+export type Entry = Schema.Struct<typeof entryFields>
 
 /** @category models */
-export interface Options<Of extends Collection.Any, Tenant extends string> {
+export interface Options<Of extends Collection.Any> {
   readonly of: Of
   /** The top-level fields to record. An update that changes none of them has no entry. */
   readonly fields: ReadonlyArray<keyof Collection.Encoded<Of> & string>
   /** How long an entry is kept. A new value applies to later entries. */
   readonly retention: Duration.Input
   /**
-   * A string field that each entry copies, so that rules can test it. If the field is a reference, the entries are
-   * deleted with the document that it names.
+   * A string field that each entry copies as `tenant`, so that rules can test it. If the field is a reference or `_id`,
+   * the entries are deleted with the document that it names.
    */
-  readonly tenant?: Tenant & keyof Collection.Encoded<Of>
+  readonly tenant?: keyof Collection.Encoded<Of> & string
   /** Default: all three. */
   readonly on?: ReadonlyArray<Collection.TriggerAction>
   /** As in `Collection.make`. */
@@ -69,7 +70,7 @@ export interface Options<Of extends Collection.Any, Tenant extends string> {
 
 const { boolean, duration, list, text } = Checked
 
-const checkOptions = /* @__PURE__ */ Checked.checker<Options<Collection.Any, string>>(
+const checkOptions = /* @__PURE__ */ Checked.checker<Options<Collection.Any>>(
   "History.make",
   { of: true, fields: list, retention: duration, tenant: text, on: list, open: boolean },
   { strict: true }
@@ -79,19 +80,15 @@ const checkOptions = /* @__PURE__ */ Checked.checker<Options<Collection.Any, str
 const retentionMaxMs = 36_500 * 86_400_000
 
 /**
- * Defines the history of a collection. It has an index on `documentId` and `at`, and one on the tenant and `at`.
+ * Defines the history of a collection. It has an index on `documentId` and `at`, and one on `tenant` and `at`.
  *
  * @category constructors
  */
-export const make = <
-  const Name extends string,
-  Of extends Collection.Any,
-  const Tenant extends string = never
->(
+export const make = <const Name extends string, Of extends Collection.Any>(
   name: Name,
-  options: Options<Of, Tenant>
-): Collection.Collection<Name, Entry<Tenant> & Collection.DocumentSchema> &
-  Collection.WithRules<Entry<Tenant> & Collection.DocumentSchema> => {
+  options: Options<Of>
+): Collection.Collection<Name, Entry & Collection.DocumentSchema> &
+  Collection.WithRules<Entry & Collection.DocumentSchema> => {
   checkOptions(options as never)
   const { fields, of, on, open, retention = 0, tenant } = { ...options }
   const retentionMs = Duration.toMillis(Duration.fromInputUnsafe(retention))
@@ -99,30 +96,27 @@ export const make = <
     throw new TypeError(
       `the history "${name}" needs a collection, its fields, and a retention of up to 100 years: { of: Tickets, fields: ["title"], retention: "90 days" }`
     )
-  if (tenant !== undefined && tenant in entryFields)
-    throw new TypeError(
-      `the tenant of "${name}" cannot be "${tenant}", which is a field of entries`
-    )
   const reference = of.declaredReferences?.find(({ path }) => path === tenant)
+  const to = reference?.to ?? (tenant === "_id" ? of.collection : undefined)
   const history = Collection.make(name, {
-    document: Schema.Struct({ ...entryFields, ...(tenant && { [tenant]: Schema.String }) }),
+    document: Schema.Struct(entryFields),
     indexes: [
       { name: "document", keys: ["documentId", "at"] },
-      { name: "time", keys: tenant ? [tenant, "at"] : ["at"] }
+      tenant ? { name: "tenant", keys: ["tenant", "at"] } : { name: "time", keys: ["at"] }
     ],
     expires: "until",
     open,
-    references: reference && { [tenant!]: { to: reference.to, onDelete: "cascade" } }
+    references: to && { tenant: { to, onDelete: "cascade" } }
   } as never)
   // So a node that has only one of the two collections notices it.
   Object.assign(of, { recordedIn: [...(of.recordedIn ?? []), name] })
-  const declaredHistory = { of: of.collection, fields: [...fields], retentionMs, tenant, on }
+  const declaredHistory = { of, fields: [...fields], retentionMs, tenant, on }
   return Object.assign(history, { declaredHistory }) as never
 }
 
 /**
  * Removes the values from all entries of a document, and keeps who changed it and when. Returns the number of those
- * entries. The history's rules apply, so this usually runs in `asSystem`. If you also delete the document, do that first.
+ * entries. One mutation erases up to 50,000. The history's rules apply, so this usually runs in `asSystem`. If you also delete the document, do that first, because its delete is recorded too.
  *
  * @category combinators
  */
@@ -135,6 +129,10 @@ export const erase = (
     if (history.declaredHistory === undefined || typeof documentId !== "string")
       throw new TypeError("History.erase takes a collection of History.make, and a document's id")
     const [write, limit] = [yield* DbWrite, 1000]
+    // This write always fails. But it first makes the changes of an unfinished cascade, which would add entries later.
+    const { of } = history.declaredHistory
+    const never = { collection: of.collection, id: documentId, if: { _id: { $exists: false } } }
+    yield* Effect.ignore(asSystem(write(of, { _tag: "DeleteDocument", ...never })))
     const filter = { documentId, isErased: { $exists: false } }
     const set = { changes: [], isErased: true }
     const erasure = { _tag: "UpdateDocuments", collection, filter, limit, set } as const

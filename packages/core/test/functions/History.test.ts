@@ -6,7 +6,8 @@ import { partsFor } from "../../src/cloud/internal/triggers/part.ts"
 import { References } from "../../src/database/node/internal/references.ts"
 import { Triggers } from "../../src/database/node/internal/triggers.ts"
 import { asSystem, Collection, db, History, StoredFile, User } from "../../src/index.ts"
-import { bodyOf, type Cloud, Look, look, many, test } from "./mutations.ts"
+import { bodyOf, type Cloud, Look, look, many, onDisk, test } from "./mutations.ts"
+import { later, untilSwept } from "./referring.ts"
 import { range } from "./topics.ts"
 import { Clerks, OrderHistory, Orders, program, Shops } from "../../../harness/orders.ts"
 
@@ -51,7 +52,6 @@ it.each([
   [{ fields: ["login"] }, `cannot record "login", because it has a Redacted value`],
   [{ fields: ["pictures"] }, `cannot record "pictures", because it has a file`],
   [{ tenant: "org" }, "must be a string that every document has"],
-  [{ tenant: "user" }, "which is a field of entries"],
   [{ ttl: "1 day" }, `has no option "ttl"`]
 ])("[TG12] rejects a history with %j", (options, message) => {
   assert.throws(() => start(options), TypeError, message)
@@ -93,7 +93,7 @@ onEngines(test)(
         ["delete", { field: "cents", before: 2 }]
       ]
     )
-    assert.deepInclude(all[0], { documentId: "a", shop: "s", service: "Run" })
+    assert.deepInclude(all[0], { documentId: "a", tenant: "s", service: "Run" })
     assert.notProperty(all[0], "user")
   },
   program()
@@ -170,7 +170,7 @@ test(
     database: () => undefined,
     layers: Layer.merge(
       Notes.rules(Me, { read: ofShop, write: ofShop }),
-      NoteHistory.rules(Me, { read: ofShop })
+      NoteHistory.rules(Me, { read: ({ id }) => Effect.succeed({ tenant: id }) })
     )
   }
 )
@@ -214,3 +214,87 @@ test(
   },
   program()
 )
+
+test(
+  "[TG10] a write that meets an unfinished cascade is not the author of its changes",
+  function* (cloud) {
+    yield* open(cloud)
+    yield* run(cloud, db(Clerks).add({ _id: "c" }), orders.update("a", { set: { clerk: "c" } }))
+    const edit = asAda(orders.update("a", { set: { note: "n" } }))
+    yield* run(cloud, later(db(Clerks).delete("c")), edit)
+    assert.deepEqual(
+      (yield* entriesOf(cloud)).slice(2).map((it) => [it.user, it.service, it.changes[0]!.field]),
+      [
+        [undefined, "distri/Cascade", "clerk"],
+        ["ada", "Run", "note"]
+      ]
+    )
+  },
+  program()
+)
+
+test(
+  "[TG11] a document that moves ends its history in one tenant, and begins it in the other",
+  function* (cloud) {
+    yield* open(cloud)
+    const move = orders.update("a", { set: { shop: "t", cents: 2 } })
+    yield* run(cloud, db(Shops).add({ _id: "t" }), move)
+    assert.deepEqual(
+      (yield* entriesOf(cloud)).slice(1).map((it) => [it.tenant, it.action, ...it.changes]),
+      [
+        ["s", "delete", { field: "cents", before: 1 }],
+        ["t", "add", { field: "cents", after: 2 }]
+      ]
+    )
+  },
+  program()
+)
+
+const release = (field: string, tenant: string | undefined) => {
+  const of: any = Collection.make("notes", {
+    document: Schema.Struct({ _id: Schema.String, [field]: Schema.String }) as never,
+    references: { [field]: { to: Shops, onDelete: "cascade" } } as never
+  })
+  const options = { of, fields: ["_id"], retention: "1 day", ...(tenant && { tenant }) } as const
+  const history = History.make("changes", options)
+  const add = (_id: string, shop = "s") => db(of).add({ _id, [field]: shop } as never)
+  return { add, of, history, options: { collections: [Shops, of, history] } }
+}
+
+test(
+  "[TG13] a tenant can be added and renamed, and may be missing",
+  function* (cloud) {
+    const stray = { _tag: "AddDocument", collection: "notes", document: { _id: "x", org: "no" } }
+    yield* cloud.client.documents.execute({ _tag: "CreateCollection", collection: "notes" })
+    yield* cloud.client.documents.execute(stray as never)
+    yield* run(cloud, db(Shops).add({ _id: "s" }))
+    let node = cloud.leader
+    const all = [release("org", undefined), release("org", "org"), release("shop", "shop")]
+    for (const [at, { add, of, options }] of all.entries()) {
+      node = yield* Effect.andThen(node.stop, cloud.start(node.port, { ...options, ...onDisk }))
+      assert.equal(yield* run(cloud, add(`n${at}`)), "done")
+      if (at === 1) yield* run(cloud, db(of).delete("x"))
+    }
+    const ids = Effect.map(db(all[2]!.history).find({}), (found) =>
+      found.map((it) => it.documentId)
+    )
+    assert.deepEqual(yield* look(cloud, bodyOf(ids)), ["n0", "n1", "x", "n2"])
+    yield* Effect.andThen(run(cloud, db(Shops).delete("s")), untilSwept(cloud))
+    assert.deepEqual(yield* look(cloud, bodyOf(ids)), ["n0", "x"])
+    assert.notInclude(cloud.takeLog(), "could not be created")
+  },
+  onDisk
+)
+
+{
+  const { add, history, of, options } = release("shop", "_id")
+  test(
+    "[TG13] a document may be its own tenant",
+    function* (cloud) {
+      yield* run(cloud, db(Shops).add({ _id: "s" }), add("a"), add("b"), db(of).delete("a"))
+      assert.deepEqual(yield* look(cloud, bodyOf(db(history).distinct("tenant"))), ["b"])
+      assert.equal(yield* cloud.client.documents.count("changes"), 1)
+    },
+    options
+  )
+}

@@ -4,8 +4,6 @@ import { assert, it } from "@effect/vitest"
 import { type Context, DateTime, Effect, Layer, Option, Schedule, Schema, Stream } from "effect"
 import { onEngines, onPostgres } from "../../../harness/tags.ts"
 import { Migrate } from "../../src/cloud/DataServices.ts"
-import { ListTriggers } from "../../src/cloud/TriggerServices.ts"
-import { Execute } from "../../src/database/node/DatabaseServices.ts"
 import { References } from "../../src/database/node/internal/references.ts"
 import { Triggers } from "../../src/database/node/internal/triggers.ts"
 import { Collection, db, Topic } from "../../src/index.ts"
@@ -175,7 +173,7 @@ test(
     assert.equal(yield* run(cloud, Effect.ignoreCause(failing)), "ServiceFailed")
     assert.include(
       cloud.takeLog(),
-      `the trigger "total" of "orders" has failed, so nothing was written: negative`
+      `the trigger "total" of "orders" has failed for "a", so nothing was written: negative`
     )
     const slow = Effect.timeoutOption(orders.update("a", { set: { cents: 99 } }), 10)
     assert.equal(yield* run(cloud, slow), "ServiceFailed")
@@ -206,7 +204,7 @@ for (const copies of [1, 3])
       assert.equal(yield* run(cloud, db(Pings).add({ n: -1 })), "ServiceFailed")
       assert.include(
         cloud.takeLog(),
-        `triggers keep firing each other, so nothing was written: the trigger "echo" of "pings", the trigger "echo" of "pongs"`
+        `${copies === 1 ? "so nothing was written:" : "It was exceeded in"} the trigger "echo" of "pings", the trigger "echo" of "pongs"`
       )
       assert.equal(yield* cloud.client.documents.count("pings"), 0)
       assert.equal(yield* run(cloud, db(Pings).add({ n: copies === 1 ? 16 : 2 })), "done")
@@ -256,16 +254,19 @@ for (const [how, remove] of [
   onPostgres(test)(
     `[TG8] a ${how} cascade fires the triggers of what it clears and deletes`,
     function* (cloud) {
-      const all = range(250).map((at) => ({ _id: `o${at}`, shop: "s", cents: 2, clerk: "c" }))
+      const count = how === "small" ? 20 : 250
+      const all = range(count).map((at) => ({ _id: `o${at}`, shop: "s", cents: 2, clerk: "c" }))
       yield* run(cloud, shops.add({ _id: "s" }), db(Clerks).add({ _id: "c" }), orders.addAll(all))
       yield* Effect.all([remove(cloud, Clerks, "c"), untilSwept(cloud)])
-      assert.include(seen, "o249 2>2 c")
-      assert.equal(yield* cloud.client.documents.count("order-history", { action: "update" }), 250)
+      assert.include(seen, `o${count - 1} 2>2 c`)
+      assert.equal(
+        yield* cloud.client.documents.count("order-history", { action: "update" }),
+        count
+      )
       yield* Effect.all([remove(cloud, Shops, "s"), untilSwept(cloud)])
-      assert.include(seen, "o249 2>undefined c")
+      assert.include(seen, `o${count - 1} 2>undefined c`)
       assert.equal(yield* totalOf(cloud), 0)
       assert.equal(yield* cloud.client.documents.count("order-history"), 0)
-      assert.notInclude(cloud.takeLog(), "gets no entry")
     },
     options
   )
@@ -279,7 +280,7 @@ for (const [how, remove] of [
       yield* open(cloud)
       yield* run(cloud, later(shops.delete("s")))
       yield* Effect.sleep("30 seconds")
-      assert.include(cloud.takeLog(), `the trigger "total" of "orders" has failed`)
+      assert.include(cloud.takeLog(), `the trigger "total" of "orders" has failed for "a"`)
       assert.equal(yield* totalOf(cloud), 1)
       isBroken = false
       yield* untilSwept(cloud)
@@ -340,78 +341,39 @@ test(
     yield* run(cloud, db(Prices).update("a", { inc: { cents: 5 } }))
     yield* Stream.runDrain(cloud.client.stream(Migrate, { collection: "prices", force: true }))
     assert.equal(yield* cloud.client.documents.count("prices", { cents: { $gte: 100 } }), 2)
-    yield* run(cloud, db(Prices).replace({ _id: "invalid", cents: 3, made: date(0) }))
-    assert.deepEqual([...seen], ["a 100>105", "invalid undefined>3"])
-    assert.include(cloud.takeLog(), `treats "invalid" as missing`)
+    // Its trigger may have counted it, before the schema changed.
+    const repair = db(Prices).replace({ _id: "invalid", cents: 3, made: date(0) })
+    for (const write of [repair, db(Prices).delete("invalid")]) {
+      assert.equal(yield* run(cloud, write), "ServiceFailed")
+      assert.match(cloud.takeLog(), /for "invalid".*does not match the schema[^]*--unchecked/)
+    }
+    assert.deepEqual([...seen], ["a 100>105"])
   },
   { size: 3 }
 )
 
-const Before = Collection.make("orders", orderOptions)
-const earlier = { collections: [Shops, Clerks, Before, Totals] }
-
-onPostgres(test)(
-  "[TG9] a deploy that adds or removes a trigger says which nodes skip it",
+test(
+  "[TG1] a handler does not write with triggers that the node's definition lacks",
   function* (cloud) {
-    let log = ""
-    const logs = (text: string) =>
-      until(
-        Effect.sync(() => (log += cloud.takeLog())),
-        (all) => all.includes(text)
-      )
-    const dissent = Effect.map(
-      cloud.client.call(ListTriggers, { asksOthers: true }),
-      (all) => all[0]!.dissent
-    )
-    const add = bodyOf(db(Before).add({ shop: "s", cents: 1 }))
-    yield* run(cloud, shops.add({ _id: "s" }))
-    yield* cloud.run(add)
-
-    yield* deploy(cloud, 0, program())
-    yield* logs(`the triggers "order-history", "total" of "orders" are new`)
-    const { node: old, port } = cloud.nodes[2]!
-    yield* logs(
-      `${old.address} has another set of triggers, so its writes may skip the triggers of "orders"`
-    )
-    assert.lengthOf(yield* dissent, 2)
-    yield* cloud.run(add, { node: old.address })
-    yield* logs(`this node writes "orders" without the triggers "order-history", "total"`)
-    const direct = cloud.client.call(
-      Execute,
-      { operation: { _tag: "DeleteDocuments", collection: "orders", filter: {} } },
-      { node: old.address }
-    )
-    assert.include((yield* Effect.flip(direct)).message, "a direct write would skip")
-
-    yield* deploy(cloud, 1, program())
-    const last = yield* deploy(cloud, 2, program())
-    yield* logs(`all nodes now run the triggers of "orders"`)
-    yield* until(dissent, ({ length }) => length === 0)
-    // The node's definition counts, whichever the handler uses.
-    yield* cloud.run(add)
-    assert.equal(yield* totalOf(cloud), 1)
-
-    log = ""
-    yield* Effect.andThen(last.stop, cloud.start(port, earlier))
-    yield* logs(
-      `this node lacks the triggers "order-history", "total" of "orders", so its writes skip them`
-    )
-    yield* logs(`${old.address} has another set of triggers`)
+    assert.equal(yield* open(cloud), "ServiceFailed")
+    assert.include(cloud.takeLog(), "list this definition of it")
   },
-  { ...earlier, size: 3 }
+  { collections: [Shops, Clerks, Collection.make("orders", orderOptions)] }
 )
 
 test(
-  "[TG9] a compute-only node that lacks the collection does not write it",
+  "[TG2] currentDate keeps its offset, and follows the clock on a quiet cloud",
   function* (cloud) {
     yield* open(cloud)
-    const small = yield* cloud.start(7402, { voter: false, seeds: [cloud.leader.node.address] })
-    const Bare = Collection.make("orders", { document: orderOptions.document })
-    const deleting = cloud.run(bodyOf(db(Bare).delete("a")), { node: small.node.address })
-    assert.equal(yield* deleting, "ServiceFailed")
-    const log = cloud.takeLog()
-    assert.include(log, "orders has triggers, which this node does not know")
-    assert.notInclude(log, "so its writes")
+    yield* Effect.sleep("1 minute")
+    const lease = orders.update("a", { currentDate: { seen: "30 seconds" } })
+    const follower = cloud.nodes.find((each) => each !== cloud.leader)!.node.address
+    yield* cloud.run(bodyOf(Effect.andThen(Effect.sleep(1), lease)), { node: follower })
+    const { seen } = Option.getOrThrow(yield* cloud.client.collection(Orders).get("a")).document
+    assert.closeTo(+seen! - +(yield* DateTime.nowAsDate), 30_000, 1000)
+    const { found } = yield* cloud.client.documents.read({ collection: "order-history" })
+    assert.lengthOf(found, 2)
+    for (const { document } of found) assert.equal(+document["until"]! - +document["at"]!, 300_000)
   },
-  program()
+  { ...program(), size: 3 }
 )

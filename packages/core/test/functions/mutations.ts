@@ -2,6 +2,7 @@
 import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
+import { identity } from "effect/Function"
 import * as Layer from "effect/Layer"
 import * as Logger from "effect/Logger"
 import * as Option from "effect/Option"
@@ -10,6 +11,9 @@ import * as Tracer from "effect/Tracer"
 import type { CallOptions } from "../../src/client/Client.ts"
 import type { CloudNodeOptions } from "../../src/cloud/CloudNode.ts"
 import { Collection, db, DuplicateKey, Mutation, Query } from "../../src/index.ts"
+import { Disk } from "../../src/log/storage/Disk.ts"
+import { DiskImage } from "../../../simulation/src/disk/DiskImage.ts"
+import * as SimDisk from "../../../simulation/src/disk/SimDisk.ts"
 import { Base, NodeServices, Services, startClient } from "../../../harness/cloud.ts"
 import { leaderOf, makeNetwork } from "../../../harness/network.ts"
 import { simulated } from "../../../harness/simulated.ts"
@@ -52,6 +56,9 @@ export const bodyOf = (step: Effect.Effect<unknown, unknown, unknown>): Body =>
 
 /** `layers` are provided to each node, beside its handlers. */
 type Options = Partial<CloudNodeOptions> & { readonly layers?: Layer.Layer<never> }
+
+/** For a single node that a test restarts. */
+export const onDisk = { data: "/a", log: { segmentBytes: 65_536 }, leaveOnStop: false }
 
 const withLayers = <A, E, R>(effect: Effect.Effect<A, E, R>, given: Layer.Layer<never>) =>
   given === Layer.empty ? effect : Effect.provide(effect, given)
@@ -128,6 +135,7 @@ export const test = (
       Effect.gen(() => body(cloud))
     ).pipe(
       Effect.scoped,
+      options.data ? Effect.provideService(Disk, SimDisk.make(new DiskImage())) : identity,
       Effect.withTracer(tracer),
       Effect.provide(Logger.layer([logger])),
       Effect.provide(Base)

@@ -1,22 +1,10 @@
 /** The history of one document, below its form. */
+import type { Entry } from "@distri/core/unstable/client/triggers"
 import { h, type View } from "./dom.ts"
 import { button, muted } from "./widgets.ts"
 
 /** An entry of a history, as JSON. */
-export interface HistoryEntry {
-  readonly at: string
-  readonly action: string
-  readonly user?: string
-  readonly operator?: string
-  readonly service: string
-  readonly isErased?: boolean
-  readonly changes: ReadonlyArray<{
-    readonly field: string
-    readonly before?: unknown
-    readonly after?: unknown
-    readonly isOmitted?: boolean
-  }>
-}
+export type HistoryEntry = Omit<Entry, "at" | "until"> & { readonly at: string }
 
 /** `entries` is null if the collection has no history. */
 export interface History {

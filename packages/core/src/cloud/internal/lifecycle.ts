@@ -140,7 +140,7 @@ const prepare = (
       yield* checkStorage(hasCaughtUp)
     }
     yield* awaitDenyList
-    if (TriggerRecords.areDue(host)) yield* TriggerRecords.store(node, options.voter === false)
+    if (host) yield* TriggerRecords.maintain(node, host, options.voter === false)
     yield* createCollections(options.collections ?? [], hasCaughtUp, options.migrateAfter)
   })
 

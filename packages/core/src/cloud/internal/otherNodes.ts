@@ -106,14 +106,14 @@ const makeShowToOthers = Effect.fnUntraced(function* (self: NodeId) {
 })
 
 /** Longer than the lease of a lost leader, or the backoff of a dial, and then a look for the leader. */
-const meetingMs = 7000
+export const meetingMs = 7000
 
 /**
  * An engine lists no members, and nodes meet at its leader. So one that starts without a leader, or as the leader,
  * may not know the others yet (WR10). It does if it is the first leader, once it has met the leader that it found,
  * and once it or a node that it knows has run for a while.
  */
-const makeIsUnsure = Effect.fnUntraced(function* (self: NodeId) {
+export const makeIsUnsure = Effect.fnUntraced(function* (self: NodeId) {
   const [clock, { nodes }] = [yield* Clock.Clock, yield* NodeTable]
   const { leader, term } = yield* (yield* LogMember).status
   const isFirst = term === 0 || (term === 1 && leader === self)

@@ -188,7 +188,7 @@ export interface Definition<S extends DocumentSchema> {
   readonly declaredTriggers?: Options<DocumentSchema>["triggers"]
   /** The options of `History.make`, if that has made it. @internal */
   readonly declaredHistory?: {
-    readonly of: string
+    readonly of: Any
     readonly fields: ReadonlyArray<string>
     readonly retentionMs: number
     readonly tenant: string | undefined

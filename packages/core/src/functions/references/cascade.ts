@@ -22,6 +22,8 @@ export const CascadedMax = Context.Reference("@distri/core/CascadedMax", {
 const searchesMax = 400
 /** An outdated document is cleared by writing all of it, and a commit has a limited size. */
 const bytesMax = 200_000
+/** A document with triggers counts as so many, which leaves room for their searches and writes. */
+const triggeredWeight = 20
 
 /** What the cascades of a mutation have used so far. */
 export interface Used {
@@ -75,7 +77,9 @@ const follow = Effect.fnUntraced(function* (steps: Steps, edge: Edge, gone: Gone
     return []
   }
   if (used.searches + chunks.length > searchesMax) return undefined
-  const room = (yield* CascadedMax) - used.documents
+  const triggerCount = steps.source().host.triggers.of(edge.from.collection)?.length ?? 0
+  const weight = triggerCount > 0 ? triggeredWeight : 1
+  const room = Math.floor(((yield* CascadedMax) - used.documents) / weight)
   let { bytes = 0 } = used
   const all = new Map<string, Document>()
   const writes: Array<SingleOperation> = []
@@ -87,6 +91,8 @@ const follow = Effect.fnUntraced(function* (steps: Steps, edge: Edge, gone: Gone
       if (all.has(document._id)) continue
       all.set(document._id, document)
       writes.push(writeFor(edge, referrer, gone.values))
+      // Each of them may copy it, as a history does.
+      bytes += triggerCount * stored.bytes
       if (document === stored.document) continue
       reads.push({ collection: edge.from.collection, filter: { _id: document._id } })
       if (edge.onDelete === "clear") bytes += stored.bytes
@@ -94,7 +100,7 @@ const follow = Effect.fnUntraced(function* (steps: Steps, edge: Edge, gone: Gone
     if (all.size > room || bytes > bytesMax) return undefined
   }
   used.bytes = bytes
-  used.documents += all.size
+  used.documents += weight * all.size
   used.searches += chunks.length
   if (reads.length > chunks.length)
     yield* preload(steps.source(), edge.from.collection, [...all.keys()])

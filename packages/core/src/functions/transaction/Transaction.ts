@@ -76,7 +76,7 @@ export interface Options {
   readonly stopAt?: ((read: Read, tx: Transaction) => boolean) | undefined
 }
 
-/** Provided only on a node with triggers. */
+/** Provided only to the steps of a large cascade. */
 export const CurrentTransaction = Context.Service<Transaction>("@distri/core/CurrentTransaction")
 
 export class Transaction {
@@ -121,6 +121,8 @@ export class Transaction {
   #searchCount = 0
   #aborted: Exit.Exit<never> | undefined
   #hasEnded = false
+  /** Whether the last write, and so its cascade, is a correction. */
+  #isCorrecting = false
 
   constructor(run: Run, draft: Draft, options: Options) {
     const { uncounted = new Map() } = draft as Partial<OwnDraft>
@@ -143,6 +145,11 @@ export class Transaction {
     return (this.#triggerQueue ??= new Triggers.TriggerQueue(this))
   }
 
+  /** The collections whose growth needs no room in a full database. */
+  get exemptFromLimits(): ReadonlySet<string> | undefined {
+    return this.#triggerQueue?.followersOfDeletes
+  }
+
   /** Whether it has a slot, which a pause would cost it. */
   get #isSerial(): boolean {
     return this.options.hasSlot === true && !this.run.hasPaused
@@ -160,10 +167,10 @@ export class Transaction {
     )
     const withReads = Context.add(Context.add(context, Isolation, inMutation), DbRead, read)
     const withDb = Context.add(withReads, DbWrite, this.write.bind(this))
-    const hasTriggers = this.host.triggers.all.length > 0
+    const isCascade = this.meter.name === Triggers.cascadeService
     return Effect.setContext(
       handler,
-      hasTriggers ? Context.add(withDb, CurrentTransaction, this) : withDb
+      isCascade ? Context.add(withDb, CurrentTransaction, this) : withDb
     )
   }
 
@@ -242,6 +249,7 @@ export class Transaction {
     if (isSystemCollection(definition.collection))
       followUps.push(() => Files.checkPayload(this, applied))
 
+    this.#isCorrecting = write.isCorrection === true
     // A published write must not commit without its cascade and its files.
     yield* followUps.length === 0
       ? this.#publish(applied)
@@ -263,7 +271,8 @@ export class Transaction {
     if (this.#hasEnded) return usedAfterEnd()
     const unknown = Triggers.checkKnown(this, definition)
     if (unknown) return this.abort(unknown)
-    if (this.host.triggers.of(definition.collection)) this.triggerQueue.add(applied, isCascade)
+    if (this.host.triggers.of(definition.collection))
+      this.triggerQueue.add(applied, isCascade ?? false, this.#isCorrecting)
     this.draft = draft
     for (const write of recorded) this.writes.push(write)
     for (const change of draft.changes) this.changes.push(change)
@@ -391,9 +400,8 @@ export class Transaction {
   /** Rejects further reads and writes. Returns the handler's exit, unless the transaction has aborted. */
   end<A, E>(exit: Exit.Exit<A, E>): Exit.Exit<A, E> {
     this.#hasEnded = true
-    const queue = this.#triggerQueue
-    if (queue?.loop && !this.isAbandoned) return Exit.die(queue.loop)
-    if (queue?.isComplete === false && Exit.isSuccess(exit)) void this.abort(Triggers.interrupted())
+    const unfinished = Exit.isSuccess(exit) && this.#triggerQueue?.findUnfinished()
+    if (unfinished) void this.abort(unfinished)
     return this.#aborted ?? exit
   }
 

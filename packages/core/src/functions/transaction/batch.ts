@@ -149,4 +149,10 @@ const needsLanguage4 = (tx: Transaction) => {
 
 /** Whether the writes need free space in the database, and how much. */
 export const grows = (...transactions: ReadonlyArray<Transaction>): Growth =>
-  growthOf(transactions.map(({ draft, snapshot }) => ({ before: snapshot, after: draft.state })))
+  growthOf(
+    transactions.map((tx) => ({
+      before: tx.snapshot,
+      after: tx.draft.state,
+      exempt: tx.exemptFromLimits
+    }))
+  )

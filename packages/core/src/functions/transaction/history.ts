@@ -2,7 +2,7 @@
 import * as Effect from "effect/Effect"
 import { documentMaxBytes } from "@distri/store/command/Limits"
 import * as Base64 from "@distri/store/value/Base64"
-import { date, equals, isDate } from "@distri/store/value/Compare"
+import { equals, isDate } from "@distri/store/value/Compare"
 import type { Fields, Value } from "@distri/store/value/Value"
 import type { Any, Author, TriggerAction } from "../../database/collection/Collection.ts"
 import { Acting, system } from "../../rpc/Actor.ts"
@@ -23,56 +23,63 @@ export interface Changed {
 export const actionOf = (before: unknown, after: unknown): TriggerAction =>
   before === undefined ? "add" : after === undefined ? "delete" : "update"
 
-export const addEntry = (
+export const addEntry = (tx: Transaction, history: Any, changed: Changed, by: Author) => {
+  const { tenant } = history.declaredHistory!
+  const { after, before } = changed
+  if (tenant === undefined || !before || !after || before[tenant] === after[tenant])
+    return addOne(tx, history, changed, by)
+  // Neither tenant may see what the document is in the other.
+  return Effect.andThen(addOne(tx, history, { ...changed, after: undefined }, by), () =>
+    addOne(tx, history, { ...changed, before: undefined }, by)
+  )
+}
+
+const addOne = (
   tx: Transaction,
   history: Any,
   changed: Changed,
   by: Author
 ): Effect.Effect<unknown, DbError> => {
-  const { collection } = history
-  const { fields, of, retentionMs, tenant } = history.declaredHistory!
+  const { fields, retentionMs, tenant: path } = history.declaredHistory!
   const { after, before, id: documentId, isCascade } = changed
   const action = actionOf(before, after)
   const changes = changesOf(fields, changed)
   if (changes.length === 0 && action === "update") return Effect.void
-  const skip = () => {
-    if (isCascade) return
-    const message = `"${collection}" gets no entry for "${documentId}" of "${of}", because its "${tenant}" names no tenant`
-    tx.host.warn("history", collection, () => message)
-  }
-  const { index, time } = tx.draft.state
-  const set: Record<string, Value> = { documentId, action, changes, ...(by as {}) }
-  set["until"] = date(time + retentionMs)
-  if (tenant !== undefined) {
-    const owner = [after?.[tenant], before?.[tenant]].find((each) => typeof each === "string")
-    if (owner === undefined) return Effect.sync(skip)
-    set[tenant] = owner
-  }
-  return Effect.flatMapEager(newId(tx, index), (id) => {
-    const entry = { collection, id, set, currentDate: { at: true }, [isTimeUnread]: true }
-    return tx.writeInTrigger(history, { _tag: "UpdateDocument", ...entry, upsert: true })
-  }).pipe(
-    // The tenant is deleted, and its entries with it.
-    Effect.catchTag("DocumentNotFound", () => Effect.sync(skip)),
-    Effect.provideService(Acting, system)
-  )
+  const set: Fields = { documentId, action, changes, ...(by as {}) }
+  const tenant = path && (after ?? before)![path]
+  const { collection } = history
+  const currentDate = { at: true, until: retentionMs } as const
+  return Effect.flatMapEager(newId(tx), (id) => {
+    const write = (set: Fields) => {
+      const entry = { collection, id, set, currentDate, [isTimeUnread]: true }
+      return tx.writeInTrigger(history, { _tag: "UpdateDocument", ...entry, upsert: true })
+    }
+    if (typeof tenant !== "string") return write(set)
+    // Either the tenant is being deleted with its entries, or the document names one that does not exist.
+    return Effect.catchTag(write({ ...set, tenant }), "DocumentNotFound", () =>
+      isCascade || path === "_id" ? Effect.void : write(set)
+    ) as Effect.Effect<unknown, DbError>
+  }).pipe(Effect.provideService(Acting, system))
 }
 
 const sequences = new WeakMap<object, { readonly prefix: string; count: number }>()
 
 /**
  * Orders the entries that have the same log time. Of two changes to a document, the later one has read the earlier:
- * either at a higher `index`, or on the same node.
+ * either at a higher `index`, or on the same node. The time comes first, so that ids also serve to find the newest.
  */
-const newId = (tx: Transaction, index: number): Effect.Effect<string> => {
+const newId = (tx: Transaction): Effect.Effect<string> => {
   const sequence = sequences.get(tx.host.triggers)
   if (sequence === undefined)
     return Effect.flatMap(tx.options.random.ulid, (ulid) => {
       if (!sequences.has(tx.host.triggers))
         sequences.set(tx.host.triggers, { prefix: ulid.slice(-12), count: 0 })
-      return newId(tx, index)
+      return newId(tx)
     })
-  return Effect.succeed(`${sortable(index)}-${sequence.prefix}-${sortable(++sequence.count)}`)
+  const { index, time } = tx.draft.state
+  return Effect.succeed(
+    `${sortable(time)}${sortable(index)}-${sequence.prefix}-${sortable(++sequence.count)}`
+  )
 }
 
 const sortable = (count: number) => count.toString(36).padStart(9, "0")

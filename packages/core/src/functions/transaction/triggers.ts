@@ -26,9 +26,10 @@ import type { Any, Author } from "../../database/collection/Collection.ts"
 import * as DocumentCodec from "../../database/collection/internal/documentCodec.ts"
 import { findUnstableDefaults } from "../../database/collection/internal/upgrades/determinism.ts"
 import { suppliedBy } from "../../database/collection/internal/upgrades/supplied.ts"
-import { quote, recordedFor } from "../../database/node/internal/triggerRecords.ts"
+import { inForce, quote } from "../../database/node/internal/triggerRecords.ts"
 import { describeTrigger, type Trigger } from "../../database/node/internal/triggers.ts"
 import { Acting, type Actor, CurrentPlace, system } from "../../rpc/Actor.ts"
+import { Redirect } from "../../rpc/RequestContext.ts"
 import * as Tracing from "../../rpc/Tracing.ts"
 import * as Verdict from "../../Verdict.ts"
 import { type DbOperation, DbWrite } from "../DbWrite.ts"
@@ -44,10 +45,26 @@ export class TriggerFailed extends Error {
   override readonly name = "TriggerFailed"
 }
 
-/** Set for the writes of an operator. `restored` are collections of the same restore, which triggers must not write. */
-export const Operator = Context.Reference<
-  { readonly name: string; readonly restored?: ReadonlyArray<string> } | undefined
->("@distri/core/functions/Operator", { defaultValue: () => undefined })
+export interface Operator {
+  readonly name: string
+  /** Gets the collections that the handlers of triggers write. */
+  readonly triggered?: Set<string>
+  /** For a dry run that lacks documents which the triggers may need. */
+  readonly skipsTriggers?: boolean
+}
+
+/** Set for the writes of an operator. */
+export const Operator = Context.Reference<Operator | undefined>("@distri/core/functions/Operator", {
+  defaultValue: () => undefined
+})
+
+/** Set for a write that only frees a document's unique keys. Triggers get it and the next write of it as one change. */
+export const GivesWay = Context.Reference("@distri/core/functions/GivesWay", {
+  defaultValue: () => false
+})
+
+/** The author of what a large cascade changes. */
+export const cascadeService = "distri/Cascade"
 
 /** How many triggers may lead to one another. */
 export const depthMax = 16
@@ -56,6 +73,8 @@ interface Pending {
   readonly change: Change
   readonly isCascade: boolean
   readonly isReplaced: boolean
+  /** Whether it follows from the large cascade of another transaction, which this one has only met. */
+  readonly isForeign: boolean
   /** The triggers whose writes have led to it. */
   readonly chain: ReadonlyArray<Trigger>
 }
@@ -68,23 +87,32 @@ export class TriggerQueue {
   /** Ends with the trigger that is running. */
   #chain: ReadonlyArray<Trigger> = []
   #wasInterrupted = false
-  /** Replaces the error of a limit that a loop has exceeded. */
-  loop: Error | undefined
+  #isForeign = false
+  /** By collection and id: the changes with which documents have given way. */
+  readonly #held = new Map<string, Change>()
+  /** What cascades and triggers have written. Undefined once any other write than a delete has fired a trigger. */
+  followersOfDeletes: Set<string> | undefined = new Set()
 
   constructor(tx: Transaction) {
     this.#tx = tx
   }
 
-  /** If false, the transaction must not commit. */
-  get isComplete(): boolean {
-    return !this.#wasInterrupted && this.#done === this.#pending.length
+  /** Returns an error if the transaction must not commit. */
+  findUnfinished(): Error | undefined {
+    if (this.#wasInterrupted || this.#done < this.#pending.length) return interrupted()
+    const [held] = this.#held.values()
+    return held && cannotGiveWay(held)
   }
 
-  add({ changes, isCorrection, operation }: Applied, isCascade = isCorrection === true): void {
-    const isReplaced = "replace" in operation
-    for (const change of changes)
-      if (change.kind !== "expired")
-        this.#pending.push({ change, isCascade, isReplaced, chain: this.#chain })
+  add({ changes, operation }: Applied, isCascaded: boolean, isCorrection: boolean): void {
+    const [isCascade, chain] = [isCascaded || isCorrection, this.#chain]
+    const [isReplaced, isForeign] = ["replace" in operation, isCorrection || this.#isForeign]
+    for (const change of changes) {
+      if (change.kind === "expired") continue
+      this.#pending.push({ change, isCascade, isReplaced, isForeign, chain })
+      if (isCascade) this.followersOfDeletes?.add(change.collection)
+      else if (chain.length === 0 && change.after) this.followersOfDeletes = undefined
+    }
   }
 
   /** Runs `writing`, and then the triggers that are due. */
@@ -98,9 +126,14 @@ export class TriggerQueue {
 
   #runAll(): Effect.Effect<void> {
     if (this.#wasInterrupted) return this.#tx.abort(interrupted())
+    const { changes } = this.#tx
+    const start = changes.length
     const running = Effect.withFiber(({ context }) => Effect.gen(() => this.#runEach(context)))
     return Effect.onExit(running, (exit) => {
       this.#chain = []
+      this.#isForeign = false
+      for (const { collection } of this.followersOfDeletes ? changes.slice(start) : [])
+        this.followersOfDeletes!.add(collection)
       this.#wasInterrupted ||= Exit.isFailure(exit)
       return Effect.void
     })
@@ -108,76 +141,104 @@ export class TriggerQueue {
 
   *#runEach(context: Context.Context<never>): Effect.fn.Return<void> {
     const tx = this.#tx
-    const by = authorOf(tx, context)
+    if (Context.get(context, Operator)?.skipsTriggers) this.#done = this.#pending.length
+    const author = authorOf(tx, context)
     const contextFor = memoize((trigger: Trigger) => contextOf(tx, trigger, context))
     for (; this.#done < this.#pending.length; this.#done += 1) {
-      const pending = this.#pending[this.#done]!
+      const pending = this.#joined(this.#pending[this.#done]!, Context.get(context, GivesWay))
+      if (pending === undefined) continue
+      this.#isForeign = pending.isForeign
+      const by = pending.isForeign ? { service: cascadeService } : author
       const triggers = tx.host.triggers.of(pending.change.collection)!
       const changed = yield* asReadsShow(triggers[0]!.source, pending)
       // An upgrade only stores what reads already show.
       if (equals(changed.before, changed.after)) continue
       for (const trigger of triggers) {
         const { history, on } = trigger
-        if (history && !on.includes(actionOf(changed.before, changed.after))) continue
+        if (!on.includes(actionOf(changed.before, changed.after))) continue
         this.#chain = [...pending.chain, trigger]
         if (pending.chain.length > depthMax) return yield* tx.abort(loopOf(pending.chain))
         const running = history
           ? addEntry(tx, history, changed, by)
-          : runHandler(tx, trigger, changed, by, contextFor(trigger))
-        yield* Effect.catchCause(running, (cause) => this.#fail(trigger, cause))
+          : runHandler(trigger, changed, by, contextFor(trigger))
+        yield* Effect.catchCause(running, (cause) => this.#fail(trigger, changed.id, cause))
       }
     }
   }
 
-  #fail(trigger: Trigger, cause: Cause.Cause<unknown>): Effect.Effect<never> {
+  #joined(pending: Pending, givesWay: boolean): Pending | undefined {
+    if (!givesWay && this.#held.size === 0) return pending
+    const key = `${pending.change.collection}/${pending.change.id}`
+    const held = this.#held.get(key)
+    const change = held ? ({ ...pending.change, before: held.before } as Change) : pending.change
+    if (givesWay) return void this.#held.set(key, change)
+    return this.#held.delete(key) ? { ...pending, change, isReplaced: true } : pending
+  }
+
+  #fail(trigger: Trigger, id: string, cause: Cause.Cause<unknown>): Effect.Effect<never> {
     if (Cause.hasInterruptsOnly(cause)) return Effect.failCause(cause as Cause.Cause<never>)
     const error = Object(Cause.squash(cause))
-    if (isOversized(error) && new Set(this.#chain).size < this.#chain.length)
-      this.loop = loopOf(this.#chain)
-    const message = `${describeTrigger(trigger)} has failed, so nothing was written: ${error.message || error._tag || error}`
+    // A limit has already aborted the transaction with this error.
+    if (isOversized(error)) error.message += `. It was exceeded in ${describeAll(this.#chain)}`
+    const message = `${describeTrigger(trigger)} has failed for "${id}", so nothing was written: ${error.message || error._tag || error}`
     return this.#tx.abort(new TriggerFailed(message, { cause: error }))
   }
 }
 
-export const interrupted = () =>
+const interrupted = () =>
   new TriggerFailed(
     "a write was interrupted before its triggers had ended, so nothing was written; put no timeout or race around a write to a collection with triggers"
   )
 
+const cannotGiveWay = ({ collection, id }: Change) =>
+  new TriggerFailed(
+    `"${id}" of "${collection}" swaps a unique key with other documents, which do not fit into one transaction, so its triggers would see a false delete; first give it an unused key with "distri db update"`
+  )
+
+const describeAll = (chain: ReadonlyArray<Trigger>) =>
+  [...new Set(chain)].map(describeTrigger).join(", ")
+
 const loopOf = (chain: ReadonlyArray<Trigger>) =>
   new TriggerFailed(
-    `triggers keep firing each other, so nothing was written: ${[...new Set(chain)].map(describeTrigger).join(", ")}. They may go ${depthMax} levels deep; return early if the fields that matter are unchanged`
+    `triggers keep firing each other, so nothing was written: ${describeAll(chain)}. They may go ${depthMax} levels deep; return early if the fields that matter are unchanged`
   )
 
 /** The commit would replace the time that the triggers have seen with the log's. */
 export const withFixedTime = (tx: Transaction, operation: DbOperation): DbOperation => {
   if (!("currentDate" in operation) || operation.currentDate === undefined) return operation
   const { currentDate, ...rest } = operation
-  const times = Object.keys(currentDate).map((path) => [path, date(tx.draft.state.time)])
+  const times = Object.entries(currentDate).map(([path, offsetMs]) => [
+    path,
+    date(tx.draft.nowMs + (offsetMs === true ? 0 : Number(offsetMs)))
+  ])
   return { ...rest, set: { ...rest.set, ...Object.fromEntries(times) } }
 }
 
-/** Returns an error if the node must not write the collection. Warns if it only lacks a trigger of another program (TG9). */
-export const checkKnown = (tx: Transaction, definition: Any): Error | undefined => {
+/** Returns why this node must not write the collection. After a `Redirect`, another node may (TG1, TG9). */
+export const checkKnown = (tx: Transaction, definition: Any): Redirect | Error | undefined => {
   const { collection, declaredTriggers, recordedIn } = definition
-  const recorded = recordedFor(tx.snapshot, collection)
-  if ((recorded ?? declaredTriggers?.[0] ?? recordedIn) === undefined) return undefined
   const { triggers, warn } = tx.host
-  if (!triggers.lists(collection))
-    return new Error(
-      `${collection} has triggers, which this node does not know; list it in the option collections`
-    )
-  const own = triggers.of(collection) ?? []
-  const lacking = recorded?.filter((name) => !own.some((each) => each.name === name)) ?? []
-  if (lacking.length > 0)
-    warn(
-      "triggers",
-      collection,
-      () =>
-        `this node writes "${collection}" without the triggers ${quote(lacking)}, which another node declares; finish the deploy, and then backfill what they maintain`
-    )
-  return undefined
+  const stored = triggers.hasRecords(tx.snapshot) ? inForce(tx.snapshot, collection) : undefined
+  const lacking = stored && triggers.lacking(collection, stored)
+  if (lacking?.length) {
+    const reason = `without the triggers ${quote(lacking)} of "${collection}" that are in force`
+    const line = () =>
+      `this node is ${reason}, so it does not write that collection while another node declares them; finish the deploy`
+    warn("triggers", collection, line)
+    return new Redirect(reason, /* started */ false)
+  }
+  if (declaredTriggers === undefined && recordedIn === undefined) return undefined
+  const own = triggers.of(collection)
+  return namesIn(definition).every((name) => own?.some((each) => each.name === name))
+    ? undefined
+    : new Error(
+        `${collection} has triggers, which this node does not know; list this definition of it in the option collections`
+      )
 }
+
+const namesIn = memoize(({ declaredTriggers = [], recordedIn = [] }: Any) =>
+  [...declaredTriggers, ...recordedIn].map((each) => (typeof each === "string" ? each : each.name))
+)
 
 const authorOf = (tx: Transaction, context: Context.Context<never>): Author => {
   const place = Context.get(context, CurrentPlace)
@@ -218,16 +279,16 @@ const asReadsShow = (source: Any, pending: Pending): Effect.Effect<Changed> => {
 
 const codecOf = memoize((source: Any) => DocumentCodec.make(source))
 
-/** To a handler, as to a search, a document that does not fit the schema is missing. So it can be repaired. */
-const decode = (tx: Transaction, trigger: Trigger, document: Fields | undefined) => {
+/** The handler may have counted a document that no longer fits the schema, so that must not pass for a missing one. */
+const decode = ({ source }: Trigger, document: Fields | undefined) => {
   if (document === undefined) return Effect.undefined
-  const decoding = codecOf(trigger.source).decode({ document: copy(document), rev: 0 as LogIndex })
-  return Effect.matchEager(decoding, {
+  const decoding = codecOf(source).decode({ document: copy(document), rev: 0 as LogIndex })
+  return Effect.mapBothEager(decoding, {
     onSuccess: (found) => found.document,
-    onFailure: ({ id }) => {
-      const message = `${describeTrigger(trigger)} treats "${id}" as missing, because it does not match the schema`
-      return void tx.host.warn("triggers", describeTrigger(trigger), () => message)
-    }
+    onFailure: ({ issue }) =>
+      new Error(
+        `it does not match the schema (${issue}); add an upgrade for it, or change it with "distri db" and --unchecked, and then backfill what the trigger maintains`
+      )
   })
 }
 
@@ -241,31 +302,24 @@ const contextOf = (tx: Transaction, trigger: Trigger, ofWriter: Context.Context<
   for (const [key, service] of Tracing.withoutSpan(trigger.handler!.context).mapUnsafe)
     if (key !== Clock.Clock.key) services.set(key, service)
   for (const key of services.keys()) if (key.startsWith("User/")) services.delete(key)
-  const restored = Context.get(ofWriter, Operator)?.restored
-  const write: DbWrite["Service"] = (definition, operation) =>
-    restored?.includes(definition.collection) && definition.collection !== trigger.source.collection
-      ? tx.abort(restoredTwice(trigger, definition))
-      : tx.writeInTrigger(definition, operation)
+  const triggered = Context.get(ofWriter, Operator)?.triggered
+  const write: DbWrite["Service"] = (definition, operation) => {
+    triggered?.add(definition.collection)
+    return tx.writeInTrigger(definition, operation)
+  }
   return Context.makeUnsafe<never>(services.set(Acting.key, system).set(DbWrite.key, write))
 }
 
 const runHandler = Effect.fnUntraced(function* (
-  tx: Transaction,
   trigger: Trigger,
   changed: Changed,
   by: Author,
   context: Context.Context<never>
 ) {
-  const before = yield* decode(tx, trigger, changed.before)
-  const after = yield* decode(tx, trigger, changed.after)
-  if ((before ?? after) === undefined || !trigger.on.includes(actionOf(before, after))) return
+  const before = yield* decode(trigger, changed.before)
+  const after = yield* decode(trigger, changed.after)
   const { id, isCascade } = changed
   const handling = handlerOf(trigger)({ id, before, after, by: { ...by }, isCascade })
   const slip = Verdict.slipOf(yield* Effect.setContext(handling, context))
   if (slip) return yield* Effect.die(Verdict.errorOf("its handler", slip))
 })
-
-const restoredTwice = (trigger: Trigger, { collection }: Any) =>
-  new TriggerFailed(
-    `${describeTrigger(trigger)} writes "${collection}", which this command also restores, so a change could count twice; restore "${trigger.source.collection}" with --collection first, or restore both with --unchecked`
-  )

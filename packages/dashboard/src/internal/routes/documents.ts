@@ -160,7 +160,7 @@ const edit = Effect.fnUntraced(function* (client: Client["Service"], exchange: E
   const unchecked = request.unchecked === true
   const writer = unchecked ? yield* withoutTriggers(client) : client
   const id = yield* editDocument(writer, operation, { unchecked }).pipe(
-    Effect.provideService(OperatorName, "dashboard"),
+    Effect.provideService(OperatorName, (yield* OperatorName) ?? "dashboard"),
     Effect.flatMap(({ isLogged, written }) => {
       const id = "id" in operation ? operation.id : written.id!
       return Effect.as(isLogged ? Effect.void : audit(describeEdit(operation, id)), id)

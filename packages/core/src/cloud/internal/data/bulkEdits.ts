@@ -114,10 +114,6 @@ const starved = (edit: BulkEdit) => {
   )
 }
 
-/** A restore that comes after a trigger replaces or keeps what that has written. One before it would count twice. */
-const closedToTriggers = ({ awaited, collection, onConflict }: Load) =>
-  onConflict === "fail" ? awaited : awaited.slice(0, awaited.indexOf(collection))
-
 const run = Effect.fnUntraced(function* (
   node: Node,
   edit: BulkEdit,
@@ -157,8 +153,15 @@ const run = Effect.fnUntraced(function* (
     Effect.mapBoth({ onSuccess: Schema.encodeSync(Outcome), onFailure: Schema.encodeSync(Outcome) })
   ) as Effect.Effect<string, string>
   const key = isDryRun ? undefined : (yield* CurrentRequest).idempotencyKey
-  const restored = edit._tag === "Load" && isOfRestore ? closedToTriggers(edit) : undefined
-  const committing = asOperator((yield* node.mutations)(EditDocuments._tag, block, key), restored)
+  const [mutations, triggered] = [yield* node.mutations, new Set<string>()]
+  const commit = (skipsTriggers: boolean) =>
+    asOperator(mutations(EditDocuments._tag, block, key), { skipsTriggers, triggered })
+  // A trigger may need a parent that the load stores first, but its dry run does not.
+  const committing = Effect.catchDefect(commit(false), (defect) =>
+    isDryRun && trace.absent.length > 0 && defect instanceof InvalidCommand
+      ? commit(true)
+      : Effect.die(defect)
+  )
   const text = yield* committing.pipe(
     // The refusal is stored under the same key, so that no earlier attempt can commit after it.
     Effect.catch((error) => {
@@ -175,5 +178,6 @@ const run = Effect.fnUntraced(function* (
   )
   const outcome = Schema.decodeSync(Outcome)(text)
   if (outcome instanceof EditRefused) return yield* outcome
-  return { ...outcome, absent: isDryRun ? trace.absent : [], clashes: trace.clashes }
+  const seen = isDryRun && triggered.size > 0 ? { triggered: [...triggered] } : {}
+  return { ...outcome, absent: isDryRun ? trace.absent : [], clashes: trace.clashes, ...seen }
 })

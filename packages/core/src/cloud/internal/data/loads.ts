@@ -15,6 +15,7 @@ import { DbWrite } from "../../../functions/DbWrite.ts"
 import { IsAwaited } from "../../../functions/references/awaited.ts"
 import { preload } from "../../../functions/stored/preload.ts"
 import { sourceOf } from "../../../functions/stored/scan.ts"
+import { GivesWay } from "../../../functions/transaction/triggers.ts"
 import type { Absent, Clash, Load } from "../../BulkEditServices.ts"
 import type { Edit } from "../../EditServices.ts"
 import { editOne, toAdd } from "./operatorWrites.ts"
@@ -157,5 +158,8 @@ const giveWay = (host: FunctionHost, definition: Collection.Any, id: string) => 
         ? { _tag: "DeleteDocument", collection, id }
         : { _tag: "UpdateDocument", collection, id, replace: { ...replace, _id: id } }
     )
-  ).pipe(Effect.catchTag("DocumentNotFound", () => Effect.void))
+  ).pipe(
+    Effect.provideService(GivesWay, true),
+    Effect.catchTag("DocumentNotFound", () => Effect.void)
+  )
 }

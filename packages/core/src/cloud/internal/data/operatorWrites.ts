@@ -21,10 +21,10 @@ import { findIssues } from "./misfits.ts"
 import { identify, type Origin, toStored, upgraded } from "./wholeDocuments.ts"
 
 /** Names the request's operator to the triggers of `commit`, and gives the operator their failure. */
-export const asOperator = <A, E>(commit: Effect.Effect<A, E>, restored?: ReadonlyArray<string>) =>
+export const asOperator = <A, E>(commit: Effect.Effect<A, E>, how?: Omit<Operator, "name">) =>
   Effect.flatMap(CurrentRequest, ({ headers }) => {
     const name = headers?.[operatorHeader]?.slice(0, 100) || "unknown"
-    return Effect.provideService(commit, Operator, { name, ...(restored && { restored }) })
+    return Effect.provideService(commit, Operator, { name, ...how })
   }).pipe(
     Effect.catchDefect((defect) =>
       Effect.die(

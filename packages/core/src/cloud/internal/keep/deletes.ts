@@ -36,7 +36,7 @@ export const deleteUnchanged = Effect.fnUntraced(function* (
   const exit = yield* Effect.exit(run("distri/Keep", block as Effect.Effect<string, string>))
   if (exit._tag === "Success") return refused
   const error = Object(Cause.squash(exit.cause))
-  if (error.name === "InvariantViolation" || isTransient(error))
+  if (error.name === "InvariantViolation" || isTransient(error) || error._tag === "DatabaseFull")
     return yield* Effect.failCause(exit.cause)
   if (all.length === 1)
     return [{ document: all[0]!.document, issue: String(error.message ?? error) }]

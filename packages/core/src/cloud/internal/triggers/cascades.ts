@@ -1,5 +1,6 @@
 /** Commits a step of a large cascade as a mutation, if it changes a collection with triggers (TG8). */
 import * as Effect from "effect/Effect"
+import { inForce } from "../../../database/node/internal/triggerRecords.ts"
 import type { DbOperation } from "../../../functions/DbWrite.ts"
 import type { Host } from "../../../functions/Host.ts"
 import type * as LocalMutations from "../../../functions/node/LocalMutations.ts"
@@ -7,14 +8,17 @@ import * as Limits from "../../../functions/internal/limits.ts"
 import { Cascades } from "../../../functions/references/storage.ts"
 import { commit, type CommitStep, type Step } from "../../../functions/references/sweep.ts"
 import { CurrentTransaction } from "../../../functions/transaction/Transaction.ts"
+import { cascadeService } from "../../../functions/transaction/triggers.ts"
 
 export const commitWithTriggers =
   (host: Host, runner: Effect.Effect<LocalMutations.Run>): CommitStep =>
   (step) =>
-    step.operations.some(({ collection }) => host.triggers.of(collection))
-      ? Effect.flatMap(runner, (run) => run("distri/Cascade", write(step) as never)).pipe(
+    step.operations.some(
+      ({ collection }) => host.triggers.of(collection) ?? inForce(host.current(), collection)
+    )
+      ? Effect.flatMap(runner, (run) => run(cascadeService, write(step) as never)).pipe(
           Effect.mapError((error) => (typeof error === "string" ? overtaken : unavailable(error))),
-          // A smaller step may fit into a mutation, or may leave out the document whose trigger fails.
+          // A smaller step may fit into a mutation. It also gets as far as the document whose trigger fails.
           Effect.catchDefect((defect) => Effect.fail(asError(Object(defect))))
         )
       : commit(host, step)

@@ -1,54 +1,173 @@
-/** Stores the names of a starting node's triggers, and logs how they differ from those of the node before it (TG9). */
+/**
+ * Brings triggers into force, and lifts them, as nodes come and go (TG9). Every node that declares a trigger or sees
+ * one in force takes part, because the leader may know nothing of it.
+ */
 import * as Effect from "effect/Effect"
-import * as Fiber from "effect/Fiber"
-import * as Schedule from "effect/Schedule"
+import * as Latch from "effect/Latch"
+import * as Stream from "effect/Stream"
+import * as SubscriptionRef from "effect/SubscriptionRef"
 import * as Base from "@distri/store/state/Base"
+import type { State } from "@distri/store/state/State"
 import * as Tree from "@distri/store/tree/Tree"
 import type { FunctionHost } from "../../../database/node/FunctionHost.ts"
 import { triggersCollection as collection } from "../../../database/node/internal/systemCollections.ts"
-import { quote, recordedFor, recordsIn } from "../../../database/node/internal/triggerRecords.ts"
-import * as WriteHold from "../../../database/node/writeHold.ts"
+import { findStoredExpiry } from "../../../database/node/internal/triggerGate.ts"
+import * as Records from "../../../database/node/internal/triggerRecords.ts"
+import { changeOf, type Voice } from "../../../database/node/pure/TriggersInForce.ts"
 import * as Host from "../../../functions/Host.ts"
+import { LogMember } from "../../../log/LogMember.ts"
+import { NodeTable } from "../../../nodes/NodeTable.ts"
+import type { NodeId } from "../../../rpc/UpdateInfo.ts"
+import { CurrentStart } from "../../../StartProgress.ts"
+import { findOlderNode } from "../keep/olderNodes.ts"
+import { makeIsUnsure, meetingMs } from "../otherNodes.ts"
+import * as Survey from "./survey.ts"
 
-export const areDue = (host: FunctionHost | undefined): boolean =>
-  host !== undefined && (host.triggers.all.length > 0 || recordsIn(host.current()) !== undefined)
+const { inForce, quote, recordsIn, withRecord } = Records
 
-/** Goes on in the background if the database is unavailable. */
-export const store = Effect.fnUntraced(function* (node: string, isComputeOnly: boolean) {
-  const host = yield* Host.make(node)
-  const storing = Effect.gen(function* () {
-    const records = recordsIn(yield* host.latest)
-    if (records === undefined) yield* host.write({ _tag: "CreateCollection", collection })
-    const recorded = records ? Array.from(Tree.entries(records), ([name]) => name) : []
-    const own = host.triggers.all.map(({ source }) => source.collection)
-    // A compute-only node may run a smaller program.
-    for (const name of new Set([...own, ...recorded]))
-      if (!isComputeOnly || host.triggers.lists(name)) yield* update(host, name)
-  })
-  const fiber = yield* Effect.forkScoped(Effect.retry(storing, Schedule.spaced("200 millis")))
-  if (!WriteHold.isHeld(host)) yield* Effect.timeoutOption(Fiber.await(fiber), "2 seconds")
+/** A node that lacks a trigger in force waits for its first decision, which may let it write. */
+export const maintain = Effect.fnUntraced(function* (
+  node: NodeId,
+  host: FunctionHost,
+  isComputeOnly: boolean
+) {
+  const hasDecided = Latch.makeUnsafe()
+  const fork = Effect.runForkWith(
+    yield* Effect.context<Effect.Services<ReturnType<typeof watch>>>()
+  )
+  const [scope, { triggers }] = [yield* Effect.scope, host]
+  let isWatching = false
+  // Also for a node that has missed the records at its start. So one without triggers need not look at each state.
+  triggers.onLacking = () => {
+    if (isWatching) return
+    isWatching = true
+    fork(Effect.forkIn(watch(node, isComputeOnly, hasDecided), scope))
+  }
+  const state = host.current()
+  const recorded = triggers.hasRecords(state) ? withRecord(state) : []
+  if (triggers.all.length + recorded.length > 0) triggers.onLacking()
+  const concerned = recorded.filter((id) => !isComputeOnly || triggers.lists(id))
+  if (concerned.every((id) => triggers.lacking(id, inForce(state, id)!).length === 0)) return
+  const doing = "checks whether another node still declares the triggers that it lacks"
+  ;(yield* CurrentStart).stage = Effect.succeed({ doing, isWork: false })
+  yield* Effect.timeoutOption(hasDecided.await, meetingMs + 2000)
 })
 
-const update = Effect.fnUntraced(function* (host: Host.Host, id: string) {
-  const state = host.current()
-  const names = host.triggers.of(id)?.map(({ name }) => name) ?? []
-  const before = recordedFor(state, id) ?? []
-  const added = names.filter((name) => !before.includes(name))
-  const removed = before.filter((name) => !names.includes(name))
+const watch = Effect.fnUntraced(function* (
+  node: NodeId,
+  isComputeOnly: boolean,
+  hasDecided: Latch.Latch
+) {
+  const host = yield* Host.make(node)
+  const { triggers } = host
+  const hasChanged = Latch.makeUnsafe()
+  let records: unknown
+  host.onState((state) => {
+    if (records !== recordsIn(state)) hasChanged.openUnsafe()
+    records = recordsIn(state)
+  })
+  /** The collections that may have had a write without this node's triggers. */
+  const unseen = new Set(triggers.sources.filter((id) => hasDocuments(host.current(), id)))
+  const survey = yield* Survey.make(node, triggers)
+  const mayMissNodes = yield* makeMayMissNodes(host, unseen.size === 0)
+  yield* SubscriptionRef.changes((yield* NodeTable).nodes).pipe(
+    Stream.map((views) =>
+      [...views.values()]
+        .filter(Survey.mayWrite)
+        .map(({ info }) => `${info.node} ${info.incarnation} ${info.state}`)
+        .join()
+    ),
+    Stream.changes,
+    Stream.runForEach(() => hasChanged.open),
+    Effect.forkScoped
+  )
+  let said: ReadonlyArray<string> = []
+  /** Returns whether only a change can lead to another decision. */
+  const decide = Effect.gen(function* () {
+    const state = yield* host.latest
+    // A compute-only node may run a smaller program.
+    const ids = [...new Set([...triggers.sources, ...withRecord(state)])].filter(
+      (id) => !isComputeOnly || triggers.lists(id)
+    )
+    if (ids.length === 0) return true
+    if (yield* mayMissNodes) return false
+    const [{ isComplete, voicesOn }, older] = [yield* survey, yield* findOlderNode]
+    const warnings: Array<string> = []
+    for (const id of ids) {
+      const [own, voices] = [triggers.declaredFor(id), voicesOn(id)]
+      if (older !== undefined && own.length > 0)
+        warnings.push(
+          `${older} runs a release without triggers, so its writes skip ${quote(own)} of "${id}"; finish the upgrade, and then backfill what they maintain`
+        )
+      const expiry = findStoredExpiry(state, id, own)
+      if (expiry !== undefined) warnings.push(expiry)
+      if (voices.some(({ declared }) => declared && declared.length < own.length)) unseen.add(id)
+      yield* update(host, state, id, voices, unseen.has(id))
+    }
+    for (const line of warnings) if (!said.includes(line)) yield* Effect.logWarning(line)
+    said = warnings
+    return isComplete
+  })
+  for (let pauseMs = 250; ;) {
+    hasChanged.closeUnsafe()
+    const isSettled = yield* Effect.orElseSucceed(decide, () => false)
+    if (isSettled) hasDecided.openUnsafe()
+    yield* isSettled ? hasChanged.await : Effect.timeoutOption(hasChanged.await, pauseMs)
+    pauseMs = isSettled ? 250 : Math.min(2 * pauseMs, 1000)
+  }
+})
+
+const hasDocuments = ({ collections }: State, id: string) => {
+  const stored = Tree.get(collections, id)
+  return stored !== undefined && Base.size(stored) > 0
+}
+
+/** A node that has just started may not have met all others yet. */
+const makeMayMissNodes = Effect.fnUntraced(function* (host: Host.Host, isEmpty: boolean) {
+  const isUnsure = yield* makeIsUnsure(host.node as NodeId)
+  // A new cloud need not wait for compute-only nodes. One that it misses only has to redirect.
+  const isNew = !host.isExternal && recordsIn(host.current()) === undefined && isEmpty
+  const [{ status }, { nodes }, startMs] = [yield* LogMember, yield* NodeTable, host.elapsedMs()]
+  const isUnmet = (node: string) => {
+    const view = SubscriptionRef.getUnsafe(nodes).get(node as NodeId)
+    return node !== host.node && !(view && Survey.mayWrite(view))
+  }
+  return Effect.map(
+    status,
+    ({ learners, voters }) =>
+      (!isNew && isUnsure()) ||
+      (host.elapsedMs() - startMs < meetingMs && [...voters, ...learners].some(isUnmet))
+  )
+})
+
+/** Fails if another node has changed the record since `state`. */
+const update = Effect.fnUntraced(function* (
+  host: Host.Host,
+  state: State,
+  id: string,
+  voices: ReadonlyArray<Voice>,
+  isBehind: boolean
+) {
+  const own = host.triggers.declaredFor(id)
+  const { added, next, removed } = changeOf(inForce(state, id) ?? [], own, voices)
   if (added.length + removed.length === 0) return
-  // Before the write, whose outcome may remain unknown.
+  const records = recordsIn(state)
+  if (records === undefined) yield* host.write({ _tag: "CreateCollection", collection })
+  const ifRev = records && Tree.get(records, id)?.rev
+  const document = { _id: id, triggers: next }
+  yield* host.write(
+    ifRev === undefined
+      ? { _tag: "AddDocument", collection, document }
+      : next.length === 0
+        ? { _tag: "DeleteDocument", collection, id, ifRev }
+        : { _tag: "UpdateDocument", collection, id, ifRev, replace: document }
+  )
   if (removed.length > 0)
     yield* Effect.logWarning(
-      `this node lacks the triggers ${quote(removed)} of "${id}", so its writes skip them; if you add them again, backfill what they maintain`
+      `the triggers ${quote(removed)} of "${id}" are no longer in force, because no running node declares them; if they come back, backfill what they maintain`
     )
-  const stored = Tree.get(state.collections, id)
-  if (added.length > 0 && stored !== undefined && Base.size(stored) > 0)
+  if (added.length > 0 && isBehind && hasDocuments(state, id))
     yield* Effect.logWarning(
-      `the triggers ${quote(added)} of "${id}" are new, and have not seen its earlier writes; once "distri db triggers" shows them on all nodes, backfill what they maintain`
+      `the triggers ${quote(added)} of "${id}" are now in force on all nodes, and have not seen all earlier writes; backfill what they maintain`
     )
-  yield* host.write(
-    names.length === 0
-      ? { _tag: "DeleteDocument", collection, id }
-      : { _tag: "UpdateDocument", collection, id, replace: { _id: id, names }, upsert: true }
-  )
 })

@@ -14,7 +14,7 @@ export const eventsCollection = `${systemPrefix}events-v1`
 /** The bounds that are in force (`bounds.ts`). */
 export const boundsCollection = `${systemPrefix}bounds-v1`
 
-/** The names of each collection's triggers (`triggerRecords.ts`). */
+/** The triggers that are in force (`triggerRecords.ts`). */
 export const triggersCollection = `${systemPrefix}triggers-v1`
 
 /** Lifts a collection's bound. Any writer may send it, as a restore must: it only stops deletes (KP7). */

@@ -5,19 +5,30 @@ import * as Result from "effect/Result"
 import type { Command, Operation } from "@distri/store/command/Command"
 import { InvalidCommand } from "@distri/store/command/Refusal"
 import * as Base from "@distri/store/state/Base"
+import type { State } from "@distri/store/state/State"
 import * as Tree from "@distri/store/tree/Tree"
 import { ReplicatedLog } from "../../../log/ReplicatedLog.ts"
 import { CurrentRequest } from "../../../rpc/RequestContext.ts"
 import { uncheckedKeySuffix } from "../../protocol/internal/swapKey.ts"
+import type { Declaration } from "../pure/TriggersInForce.ts"
 import { type Check, isRetry, proposeValid } from "./propose.ts"
 import type { Replica } from "./replica.ts"
-import { quote, recordedFor, recordsIn } from "./triggerRecords.ts"
+import { inForce, quote } from "./triggerRecords.ts"
 import { CurrentTriggers } from "./triggers.ts"
 
 const IsUpkeep = Context.Reference("@distri/core/IsUpkeep", { defaultValue: () => false })
 
 /** For Distri's own writes that change nothing which reads show. */
 export const asUpkeep = Effect.provideService(IsUpkeep, true)
+
+const onDeletes = (triggers: ReadonlyArray<Declaration>) =>
+  triggers.filter(({ on }) => on.includes("delete"))
+
+/** Returns a sentence if the stored collection has kept an expiry that its program no longer declares. */
+export const findStoredExpiry = (state: State, name: string, all: ReadonlyArray<Declaration>) =>
+  Tree.get(state.collections, name)?.options.expires !== undefined && onDeletes(all).length > 0
+    ? `the documents of "${name}" still expire, which skips ${quote(onDeletes(all))}; run distri db index ${name} --expires "", and then backfill`
+    : undefined
 
 export const make = Effect.fnUntraced(function* (replica: Replica) {
   const [triggers, { documents }] = [yield* CurrentTriggers, yield* ReplicatedLog]
@@ -27,11 +38,18 @@ export const make = Effect.fnUntraced(function* (replica: Replica) {
     if (!("collection" in operation)) return undefined
     const { _tag, collection } = operation
     const state = replica.current()
-    const names = triggers.of(collection)?.map(({ name }) => name) ?? recordedFor(state, collection)
-    if (names === undefined) return undefined
-    const has = `"${collection}" has triggers (${quote(names)}), which`
+    const recorded = inForce(state, collection)
+    const all = triggers.of(collection) ?? (recorded && triggers.lacking(collection, recorded))
+    if (all === undefined) return undefined
+    const has = `"${collection}" has triggers (${quote(all)}), which`
+    const stored = Tree.get(state.collections, collection)
+    if (operation._tag === "AlterCollection") {
+      const adds = operation.expires !== undefined && stored?.options.expires === undefined
+      return adds && onDeletes([...all, ...(recorded ?? [])]).length > 0
+        ? `${has} an expiry would skip; delete old documents with keep or a job`
+        : undefined
+    }
     if (_tag === "DeleteCollection") {
-      const stored = Tree.get(state.collections, collection)
       return stored && Base.size(stored) > 0
         ? `${has} a drop would skip; use "distri db drop", which deletes the documents first`
         : undefined
@@ -52,7 +70,7 @@ export const make = Effect.fnUntraced(function* (replica: Replica) {
   const check: Check = {
     appliesTo: ({ kind, proposals }) =>
       kind !== "commits" &&
-      (triggers.all.length > 0 || recordsIn(replica.current()) !== undefined) &&
+      (triggers.all.length > 0 || triggers.hasRecords(replica.current())) &&
       proposals.some(({ command }) => issueOf(command.operation) !== undefined),
     run: (batch, next) =>
       Effect.forEach(batch.proposals, (proposal) => {

@@ -3,7 +3,10 @@ import * as Context from "effect/Context"
 import * as Options from "../../../Options.ts"
 import * as Policy from "../../../rpc/Policy.ts"
 import type { Any, TriggerAction } from "../../collection/Collection.ts"
+import { declaredFieldsOf } from "../../collection/internal/schemaFields.ts"
+import { covers, type Declaration } from "../pure/TriggersInForce.ts"
 import type { References } from "./references.ts"
+import { makeHasRecords } from "./triggerRecords.ts"
 
 export interface Trigger {
   /** That of a history is the name of the history's collection. */
@@ -22,9 +25,13 @@ export const describeTrigger = ({ history, name, source }: Trigger): string =>
 
 export class Triggers {
   readonly all: ReadonlyArray<Trigger>
+  /** Called when this node is found to lack a trigger in force, which may be one to lift. */
+  onLacking = () => {}
+  readonly hasRecords = makeHasRecords()
   readonly #listed: ReadonlySet<string>
   readonly #bySource = new Map<string, Array<Trigger>>()
   readonly #reaching: Set<string>
+  readonly #lacking = new WeakMap<object, ReadonlyArray<Declaration>>()
 
   /** Throws a `TypeError` for a trigger that cannot work. `context` has the layers of the handlers. */
   constructor(given: ReadonlyArray<Any>, references?: References, context = Context.empty()) {
@@ -51,6 +58,34 @@ export class Triggers {
   /** In the order in which they run. Undefined if the collection has none. */
   of(collection: string): ReadonlyArray<Trigger> | undefined {
     return this.#bySource.get(collection)
+  }
+
+  /** The collections that have triggers. */
+  get sources(): Array<string> {
+    return [...this.#bySource.keys()]
+  }
+
+  declaredFor(collection: string): Array<Declaration> {
+    return (this.of(collection) ?? []).map(({ history, name, on }) => ({
+      name,
+      on,
+      ...(history && { fields: history.declaredHistory!.fields })
+    }))
+  }
+
+  /** Those that this node would skip. It cannot write a field that its schema lacks, so it need not record one. */
+  lacking(collection: string, inForce: ReadonlyArray<Declaration>): ReadonlyArray<Declaration> {
+    const known = this.#lacking.get(inForce)
+    if (known !== undefined) return known
+    const [own, source] = [this.declaredFor(collection), this.of(collection)?.[0]?.source]
+    const declared = source && declaredFieldsOf(source.document.ast)
+    const found = inForce.filter((each) => {
+      const fields = (each.fields ?? []).filter((field) => declared?.has(field) !== false)
+      return !own.some((it) => covers(it, { ...each, fields }))
+    })
+    this.#lacking.set(inForce, found)
+    if (found.length > 0) this.onLacking()
+    return found
   }
 
   /** Whether a write to the collection, or its cascade, may fire a trigger. */
@@ -106,10 +141,10 @@ const historyOf = (history: Any, collections: ReadonlyArray<Any>): Array<Trigger
       `"${name}" has the history "${missing}", which this node lacks; list it in collections`
     )
   if (declared === undefined) return []
-  const source = find(declared.of)
+  const source = find(declared.of.collection)
   if (source === undefined)
     throw new TypeError(
-      `"${name}" is the history of "${declared.of}", which this node lacks; list it in collections`
+      `"${name}" is the history of "${declared.of.collection}", which this node lacks; list it in collections`
     )
   return [{ name, source, on: declared.on ?? actions, history }]
 }
@@ -124,7 +159,7 @@ const check = (trigger: Trigger, others: ReadonlyArray<Trigger>) => {
     throw reject("is not possible, because Distri writes that collection directly")
   if (source.expires !== undefined && on.includes("delete"))
     throw reject(
-      `would miss the documents that expire, because an expiry is not a write; replace expires with keep or a job, or leave out deletes with ${history ? `on: ["add", "update"]` : `{ name: "${name}", on: ["add", "update"] }`}`
+      `would miss the documents that expire, because an expiry is not a write; replace expires with keep or a job, and remove the stored expiry with: distri db index ${source.collection} --expires "". Or leave out deletes with ${history ? `on: ["add", "update"]` : `{ name: "${name}", on: ["add", "update"] }`}`
     )
 }
 

@@ -16,6 +16,8 @@ const reserveRatio = 0.1
 export interface DryRun {
   readonly before: State
   readonly after: State
+  /** What the triggers of its deletes have written. If that counted, nobody could make room (TG15). */
+  readonly exempt?: ReadonlySet<string> | undefined
 }
 
 const cascades = "distri--cascades-v1"
@@ -44,7 +46,7 @@ const namesIn = ({ collections }: State) => Array.from(Tree.entries(collections)
 /** `work` and `reserve` need the reserve: its first half, or any of it. */
 export type Need = "nothing" | "work" | "reserve" | "room"
 
-export const needOf = ({ after, before }: DryRun, limit: Limit): Need => {
+export const needOf = ({ after, before, exempt }: DryRun, limit: Limit): Need => {
   const growthOf = (name: string, of = limit) =>
     amount(Tree.get(after.collections, name), of) - amount(Tree.get(before.collections, name), of)
   let [total, outsideReserve, ofWork] = [0, 0, 0]
@@ -52,6 +54,7 @@ export const needOf = ({ after, before }: DryRun, limit: Limit): Need => {
     // The record of a cascade does not count, so that a tenant can be deleted even without a reserve (RF6).
     if (name === cascades) continue
     const growth = growthOf(name)
+    if (growth > 0 && exempt?.has(name)) continue
     const isCovered = mayAddTo(name) || (isBookkeeping(name) && growthOf(name, "maxDocuments") <= 0)
     total += growth
     if (name.startsWith("distri--cluster-")) ofWork += growth
