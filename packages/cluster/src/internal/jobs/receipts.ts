@@ -1,6 +1,5 @@
 /** Stores the results of a job's blocks in the job, on condition that its worker still has the claim. */
 import type { Found } from "@distri/core/database/protocol/Documents"
-import { DbWrite } from "@distri/core/functions/DbWrite"
 import { rawOf } from "@distri/core/unstable/database/node/RawDatabase"
 import type { Operators, SingleOperation } from "@distri/store/command/Command"
 import * as Context from "effect/Context"
@@ -64,8 +63,8 @@ const accessToJob = ({ database }: Node, job: ClaimedJob) => {
     ),
     // A transaction that replaces the job has read its claim, and so can commit only once.
     update: (changes: Operators, condition?: object) =>
-      Effect.map(DbWrite, (write): ReadonlyArray<SingleOperation> =>
-        replacesOwnJob.has(write)
+      Effect.map(replacesOwnJob, (isReplaced): ReadonlyArray<SingleOperation> =>
+        isReplaced
           ? []
           : [{ _tag: "UpdateDocument", collection, id, ...changes, if: { claim, ...condition } }]
       )

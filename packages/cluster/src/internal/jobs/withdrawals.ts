@@ -27,8 +27,14 @@ export const readJob = (_id: string) =>
 const isRunBy = (own: Job | undefined, { _id, claim }: Job) =>
   own?._id === _id && own.claim === claim
 
-/** The transactions that have deleted the job in which they run. */
-export const replacesOwnJob = new WeakSet<DbWrite["Service"]>()
+/** The transactions that have deleted the job in which they run. Their triggers share `DbRead`, but not `DbWrite`. */
+const replacers = new WeakSet<DbRead["Service"]>()
+
+const transaction = Effect.withFiber(({ context }) =>
+  Effect.succeed(Context.getUnsafe(context, DbRead))
+)
+
+export const replacesOwnJob = Effect.map(transaction, (each) => replacers.has(each))
 
 /**
  * Deletes the job with the id of `offer`, if the offer replaces it, or if it is withdrawn and only waits for the end of
@@ -42,7 +48,7 @@ export const freeId = Effect.fnUntraced(function* (write: DbWrite["Service"], of
   yield* Effect.orDie(write(Jobs, { _tag: "DeleteDocument", collection: Jobs.collection, id }))
   const own = yield* CurrentJob
   if (isRunBy(own, stored)) {
-    replacesOwnJob.add(write)
+    replacers.add(yield* transaction)
     own!.hasReplacedItself = true
   }
   return true
