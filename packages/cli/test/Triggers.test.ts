@@ -1,9 +1,10 @@
 /** What the commands do to triggers and histories. The model test compares their results with a recount. */
 // @module-tag long
 import { assert, it, vi } from "@effect/vitest"
-import { Effect } from "effect"
+import { Collection, db, History } from "@distri/core"
+import { Effect, Schema } from "effect"
 import { join } from "node:path"
-import { program } from "../../harness/orders.ts"
+import { Clerks, keepTotal, orderOptions, program, Shops, Totals } from "../../harness/orders.ts"
 import { newFolder } from "../../harness/newFolder.ts"
 import { startNode } from "./inProcess.ts"
 
@@ -52,13 +53,15 @@ it.live("[TG10] edits, imports and partial restores fire triggers, and name the 
   }).pipe(Effect.scoped)
 )
 
+const message = (id: string) =>
+  `the trigger "total" of "orders" has failed for "${id}", so nothing was written: unlucky`
+
 it.live("[TG4] the operator sees why a trigger has failed", () =>
   Effect.gen(function* () {
     const { error, total } = yield* start
-    const message = `the trigger "total" of "orders" has failed, so nothing was written: unlucky`
-    assert.include(yield* error(`db update orders a {"cents":666}`), message)
-    const stdin = `${lines(2, { cents: 1 })}\n{"shop":"s","cents":666}`
-    assert.include(yield* error("db import orders -", { stdin }), message)
+    assert.include(yield* error(`db update orders a {"cents":666}`), message("a"))
+    const stdin = `${lines(2, { cents: 1 })}\n{"_id":"bad","shop":"s","cents":666}`
+    assert.include(yield* error("db import orders -", { stdin }), message("bad"))
     assert.equal(yield* total, 1)
   }).pipe(Effect.scoped)
 )
@@ -116,22 +119,111 @@ it.live("[TG7] a full restore fires nothing, and no other restore counts a chang
   }).pipe(Effect.scoped)
 )
 
-it.live(
-  "[TG7] a restore of several collections fires triggers before it restores their results",
-  () =>
-    Effect.gen(function* () {
-      const { error, file, succeed, text, total } = yield* start
-      const empty = Effect.andThen(succeed("db delete shops s"), succeed("db delete amounts s"))
-      const all = "--collection shops --collection orders --collection amounts"
-      yield* empty
-      assert.include(
-        yield* error(`restore ${file} ${all}`),
-        `writes "amounts", which this command also restores`
-      )
-      yield* succeed(`restore ${file} ${all} --on-conflict replace`)
-      assert.equal(yield* total, 1)
-      yield* empty
-      yield* succeed(`restore ${file} --all --filter {} --yes`)
-      assert.deepEqual([yield* total, yield* text("db find order-history --count")], [1, "2"])
-    }).pipe(Effect.scoped)
+it.live("[TG7] a partial restore leaves out what triggers maintain, or says what to backfill", () =>
+  Effect.gen(function* () {
+    const { file, succeed, text, total } = yield* start
+    const leftOut = "amounts is left out, since the triggers of orders maintain it"
+    yield* succeed(`db add orders {"_id":"b","shop":"s","cents":4}`)
+    for (const flags of ["--filter {}", "--on-conflict replace"]) {
+      assert.include((yield* succeed(`restore ${file} --all ${flags} --yes`)).stderr, leftOut)
+      assert.equal(yield* total, 5)
+    }
+    yield* succeed(`restore ${file} --all --filter {} --drop --yes`)
+    assert.equal(yield* total, 1)
+    // The history has kept the add of "b", and has its delete too.
+    assert.equal(yield* text("db find order-history --count"), "3")
+
+    yield* Effect.andThen(succeed("db delete shops s"), succeed("db delete amounts s"))
+    yield* succeed(`restore ${file} --collection shops --collection orders --collection amounts`)
+    assert.equal(yield* total, 1)
+    yield* succeed(`db update orders a {"cents":5}`)
+    const { stderr } = yield* succeed(`restore ${file} --collection amounts --filter {} --yes`)
+    assert.include(stderr, "the triggers of orders maintain amounts; backfill it")
+  }).pipe(Effect.scoped)
+)
+
+it.live("[TG7] a partial restore does not bring back erased values", () =>
+  Effect.gen(function* () {
+    const { file, json, succeed } = yield* start
+    yield* succeed(`db update order-history {"changes":[],"isErased":true} --filter {} --yes`)
+    for (const flags of ["--filter {}", "--on-conflict replace"]) {
+      yield* succeed(`restore ${file} --all ${flags} --yes`)
+      assert.isEmpty((yield* json("db history orders a"))[0].changes)
+    }
+  }).pipe(Effect.scoped)
+)
+
+const Checking = Collection.make("orders", { ...orderOptions, triggers: ["total"] })
+
+it.live("[TG7] a restore stores a parent before the triggers of its children read it", () =>
+  Effect.gen(function* () {
+    const layers = Checking.trigger("total", function* (change) {
+      if (change.after) yield* db(Shops).getOrFail(change.after.shop)
+      yield* keepTotal(change)
+    })
+    const collections = [Shops, Clerks, Checking, Totals]
+    const { json, succeed } = yield* startNode({ collections }, layers)
+    yield* succeed(`db add shops {"_id":"s"}`)
+    yield* succeed(`db add orders {"shop":"s","cents":1}`)
+    const file = join(yield* newFolder, "backup")
+    yield* succeed(`backup ${file}`)
+    for (const flags of ["--filter {} --yes", "--on-conflict keep"]) {
+      yield* succeed("db delete shops s")
+      yield* succeed(`restore ${file} --collection orders --collection shops ${flags}`)
+      assert.equal((yield* json("db get amounts s"))[0].cents, 1)
+    }
+  }).pipe(Effect.scoped)
+)
+
+const startUsers = Effect.fnUntraced(function* () {
+  const of = Collection.make("users", {
+    document: Schema.Struct({ _id: Schema.String, email: Schema.String, org: Schema.String }),
+    indexes: [{ name: "email", keys: ["email"], unique: true }]
+  })
+  const history = History.make("changes", {
+    of,
+    fields: ["email"],
+    tenant: "org",
+    retention: "1 day"
+  })
+  return yield* startNode({ collections: [of, history] })
+})
+
+it.live("[TG2] an import that swaps unique keys fires one update for each document", () =>
+  Effect.gen(function* () {
+    const { json, succeed } = yield* startUsers()
+    const load = (a: string, b: string) =>
+      succeed("db import users - --on-conflict replace", {
+        stdin: `{"_id":"a","email":"${a}","org":"o"}\n{"_id":"b","email":"${b}","org":"o"}`
+      })
+    yield* Effect.andThen(load("x", "y"), load("y", "x"))
+    const [first, second] = [yield* json("db history users a"), yield* json("db history users b")]
+    assert.deepEqual(
+      [...first, ...second].map(({ action, changes: [{ after }] }) => `${action} ${after}`),
+      ["update y", "add x", "update x", "add y"]
+    )
+  }).pipe(Effect.scoped)
+)
+
+it.live("[TG11] db history shows the newest of more entries than a node sorts", () =>
+  Effect.gen(function* () {
+    const { json, succeed } = yield* startUsers()
+    const users = Array.from({ length: 10_001 }, (_, at) => `{"email":"${at}","org":"o"}`)
+    yield* succeed("db import users -", { stdin: users.join("\n") })
+    yield* succeed(`db add users {"_id":"last","email":"last","org":"o"}`)
+    assert.equal((yield* json("db history users --limit 1"))[0].documentId, "last")
+  }).pipe(Effect.scoped)
+)
+
+it.live("[TG8] db triggers says that a backfill must wait for a cascade", () =>
+  Effect.gen(function* () {
+    const layers = Checking.trigger("total", ({ after }) =>
+      after ? Effect.void : Effect.fail(new Error("stuck"))
+    )
+    const { succeed } = yield* startNode({ collections: [Shops, Clerks, Checking] }, layers)
+    yield* succeed(`db add shops {"_id":"s"}`)
+    yield* succeed("db import orders -", { stdin: lines(30, { cents: 1 }) })
+    yield* succeed("db delete shops s")
+    assert.include((yield* succeed("db triggers")).stderr, "start a backfill only once")
+  }).pipe(Effect.scoped)
 )

@@ -3,11 +3,13 @@ import { Client } from "@distri/core"
 import { type Entry, listTriggers, readHistory } from "@distri/core/unstable/client/triggers"
 import * as Command from "effect/cli/Command"
 import * as Effect from "effect/Effect"
+import * as Struct from "effect/Struct"
 import { withClient } from "../Connection.ts"
 import { countFlag, optionalArgument, textFlag } from "../Flags.ts"
 import { describe, note, notFound, reportAll } from "../Output.ts"
 import { failCommand } from "../Program.ts"
 import { collection } from "./Arguments.ts"
+import { listCascades } from "./Cascades.ts"
 
 export const triggers = Command.make(
   "triggers",
@@ -15,16 +17,20 @@ export const triggers = Command.make(
   Effect.fnUntraced(function* () {
     const all = yield* listTriggers(yield* Client, /* asksOthers */ true)
     if (all.length === 0) return yield* note("no collection has a trigger or a history")
-    yield* reportAll(all, {
+    yield* reportAll(all.map(Struct.omit(["isDeclared"])), {
       COLLECTION: (one) => one.collection,
       TRIGGER: ({ isHistory, name }) => (isHistory ? `${name} (history)` : name),
       ON: ({ on }) => on.join(", "),
       NODES: ({ dissent }) => dissent.join("; ") || "all"
     })
+    if ((yield* listCascades).length > 0)
+      yield* note(
+        "a cascade is under way, whose triggers are still due; start a backfill only once distri db cascades lists none"
+      )
   })
 ).pipe(
   describe(
-    "Lists the triggers and histories, and the nodes that lack one. Requires the cloud key, if the cloud has one",
+    "Lists the triggers and histories, and whether all nodes run them. Requires the cloud key, if the cloud has one",
     "distri db triggers"
   ),
   withClient

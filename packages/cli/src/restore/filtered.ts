@@ -20,6 +20,7 @@ import * as Progress from "../Progress.ts"
 import { members, refuseOwnerless } from "./access.ts"
 import * as Plan from "./plan.ts"
 import * as Preview from "./preview.ts"
+import * as Triggered from "./triggered.ts"
 import * as Upgrading from "./upgrading.ts"
 import * as Whole from "./whole.ts"
 
@@ -72,8 +73,16 @@ export const restore = Effect.fnUntraced(function* (
   if (selected.length === 1 && checked.has(selected[0]!.name))
     yield* checkWriter(selected[0]!.name, options.filter, selected[0]!.documents)
   const plans = yield* Plan.make({ ...options, all, selected, references, upgrade, checked, named })
-  const concerned = plans
-    .map((plan) => changesOf(plan, options))
+  const sources = plans.map(({ source }) => source)
+  const { adviceFor, isHistory, leftOut } = yield* Triggered.examine(checked, sources, references)
+  const wanted = plans.map((plan) => {
+    const { name } = plan.source
+    // A history keeps its later entries, and what was erased stays so.
+    return changesOf(isHistory(name) && !named.includes(name) ? onlyMissing(plan) : plan, options)
+  })
+  const advice = adviceFor(wanted.flatMap(({ count, source }) => (count > 0 ? source.name : [])))
+  const concerned = wanted
+    .filter(({ source }) => !leftOut.has(source.name))
     .filter((each) => each.count + each.same.size + leftIn(each) > 0)
   // A collection may have been empty at that moment.
   const isWhole = options.replayed !== undefined && Object.keys(options.filter).length === 0
@@ -87,6 +96,7 @@ export const restore = Effect.fnUntraced(function* (
     (name, id) => concerned.some(({ replace, source }) => source.name === name && replace.has(id))
   )
   const total = yield* show(concerned, consequences)
+  yield* noteHints(advice)
   if (total === 0) return yield* note("there is nothing to change")
   yield* Effect.forEach(consequences, (each) => refuseLoss(stored, checked, each))
   if (options.restoreAccess && checked.has(members)) yield* checkOwners(concerned, isDeleted)
@@ -107,6 +117,13 @@ export const restore = Effect.fnUntraced(function* (
     yield* deleteNewer(concerned, deleting, mustWait)
   }).pipe(Effect.scoped)
   yield* note(`changed ${plural(total, "document")}`)
+})
+
+const onlyMissing = (plan: Plan.Plan): Plan.Plan => ({
+  ...plan,
+  same: new Set([...plan.same, ...plan.changed]),
+  changed: new Set(),
+  newer: new Set()
 })
 
 const hasMatches = ({ changed, foreign, missing, orphaned, same, withheld }: Plan.Plan) =>
@@ -226,7 +243,7 @@ const prepareLoad = Effect.fnUntraced(function* (
   isDropped: (collection: string, id: string) => boolean
 ) {
   const { documents } = yield* Client
-  const changed = all
+  const collections = all
     .filter(({ missing, replace }) => missing.size + replace.size > 0)
     .map((changes) => ({
       ...changes.source,
@@ -235,7 +252,6 @@ const prepareLoad = Effect.fnUntraced(function* (
         Stream.map((document) => Plan.withoutDangling(changes, document))
       )
     }))
-  const collections = yield* Whole.triggersFirst(changed)
   yield* Effect.catchTag(
     Backup.checkFiles(documents, collections, false),
     "BackupError",

@@ -281,8 +281,11 @@ const leaveOutOrphans = Effect.fnUntraced(function* (
   }
 })
 
-const inOrder = (plans: ReadonlyMap<string, Plan>, references: ReadonlyArray<ReferenceInfo>) => {
-  const [seen, ordered] = [new Set<string>(), [] as Array<Plan>]
+export const inOrder = <A>(
+  plans: ReadonlyMap<string, A>,
+  references: ReadonlyArray<ReferenceInfo>
+) => {
+  const [seen, ordered] = [new Set<string>(), [] as Array<A>]
   const visit = (name: string) => {
     if (seen.has(name) || !plans.has(name)) return
     seen.add(name)

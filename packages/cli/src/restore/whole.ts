@@ -7,7 +7,7 @@ import { listTriggers, withoutTriggers } from "@distri/core/unstable/client/trig
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import * as Struct from "effect/Struct"
-import { awaitCascades } from "../db/Cascades.ts"
+import { awaitCascades, listReferences } from "../db/Cascades.ts"
 import { type Checked, idsOf, listChecked } from "../db/dataPath.ts"
 import * as Deletions from "../db/deletions.ts"
 import * as Loading from "../db/loading.ts"
@@ -18,6 +18,7 @@ import * as Progress from "../Progress.ts"
 import { grantsAccess, members, refuseOwnerless, users } from "./access.ts"
 import * as Plan from "./plan.ts"
 import * as Preview from "./preview.ts"
+import * as Triggered from "./triggered.ts"
 import * as Upgrading from "./upgrading.ts"
 
 export interface Options extends Preview.Confirmation {
@@ -36,11 +37,10 @@ const useFilter = `\nto keep references valid, restore the missing document firs
 
 /** Returns no results after a dry run. */
 export const restore = Effect.fnUntraced(function* (given: Sources, options: Options) {
-  const sources = yield* triggersFirst(given)
   const client = yield* Client
   const { documents } = client
   const { all, drop, onConflict = "fail" } = options
-  const names = sources.map(({ name }) => name)
+  const names = given.map(({ name }) => name)
   // The nodes refuse the id of a deleted document until its cascade has ended.
   yield* Effect.ignore(awaitCascades)
   const occupied = drop ? [] : yield* Effect.filter(names, hasDocuments)
@@ -50,6 +50,7 @@ export const restore = Effect.fnUntraced(function* (given: Sources, options: Opt
     )
   const isExact = all && occupied.length === 0
   const checked: Checked = isExact ? new Set() : yield* listChecked(names, options.unchecked)
+  const { advice, sources } = yield* besideTriggers(checked, given, options)
   const check = Effect.gen(function* () {
     if (!isExact && !options.restoreAccess)
       yield* refuseAccess(checked, sources, onConflict === "keep")
@@ -68,6 +69,7 @@ export const restore = Effect.fnUntraced(function* (given: Sources, options: Opt
     () => drop,
     useFilter
   )
+  yield* noteHints(advice)
   const outcome = yield* confirm(checked, sources, options)
   if (outcome === "previewed") return []
   // The cloud may have changed while the prompt waited.
@@ -83,6 +85,29 @@ export const restore = Effect.fnUntraced(function* (given: Sources, options: Opt
     onProgress
   })
 }, Effect.scoped)
+
+/** Leaves out what triggers maintain, keeps the entries of histories, and puts parents first (TG7). */
+const besideTriggers = Effect.fnUntraced(function* (
+  checked: Checked,
+  given: Sources,
+  { all, drop, onConflict }: Options
+) {
+  const triggers = checked.size === 0 || drop ? [] : yield* Client.use(listTriggers)
+  const references = triggers.length === 0 ? [] : yield* listReferences
+  const { adviceFor, isHistory, leftOut } = yield* Triggered.examine(checked, given, references)
+  const kept = given.filter(({ name }) => drop || !leftOut.has(name))
+  const ordered = Plan.inOrder(new Map(kept.map((each) => [each.name, each])), references)
+  const sources = yield* Effect.forEach(ordered, (source) =>
+    all && onConflict === "replace" && isHistory(source.name)
+      ? Effect.map(planOf(checked, Upgrading.none, source), ({ missing }) => ({
+          ...source,
+          count: missing.size,
+          documents: Stream.filter(source.documents, ({ _id }) => missing.has(_id))
+        }))
+      : Effect.succeed(source)
+  )
+  return { sources, advice: adviceFor(given.map(({ name }) => name)) }
+})
 
 /** Fails if the operator declines. Compares the documents only if somebody reads the preview. */
 const confirm = Effect.fnUntraced(function* (checked: Checked, sources: Sources, options: Options) {
@@ -156,14 +181,6 @@ export const prepare = (
     })),
     { origin: "backup", onConflict }
   ).pipe(Effect.map(({ documents }) => documents))
-
-/** A restored document then replaces what a trigger has written, instead of getting the same change twice (TG7). */
-export const triggersFirst = Effect.fnUntraced(function* (sources: Sources) {
-  const triggers = sources.length > 1 ? yield* Client.use(listTriggers) : []
-  const hasTrigger = ({ name }: Plan.Source) =>
-    triggers.some(({ collection, isHistory }) => collection === name && !isHistory)
-  return sources.toSorted((a, b) => Number(hasTrigger(b)) - Number(hasTrigger(a)))
-})
 
 export const withFilesChecked = (source: Plan.Source) => Struct.omit(source, ["mayHaveFiles"])
 
