@@ -1,5 +1,14 @@
 /** The check sees through triggers, although they run as the system. */
-import { CloudNode, type CloudNodeOptions, Collection, db, Mutation, User } from "@distri/core"
+import {
+  CloudNode,
+  type CloudNodeOptions,
+  Collection,
+  db,
+  History,
+  Mutation,
+  Query,
+  User
+} from "@distri/core"
 import { assert, it } from "@effect/vitest"
 import { Effect, Layer, Schema } from "effect"
 import { RpcGroup } from "effect/rpc"
@@ -60,4 +69,50 @@ it("[TG14] finds a trigger that copies a hidden document to the caller, or write
   assert.include(await findingOf(({ text }) => ({ owner: "ada", text })), "Remove shows notes.text")
   assert.include(await findingOf(() => ({ owner: "bob", text: "gone" })), "Remove adds archive")
   assert.equal(await findingOf(() => ({ owner: "ada", text: "gone" })), "none")
+})
+
+class Diary extends Collection.make("diary", { document: Struct(owned) }) {}
+const Changes = History.make("changes", {
+  of: Diary,
+  fields: ["text"],
+  tenant: "owner",
+  retention: "1 day"
+})
+class Write extends Mutation.make("Write", { user: Me, payload: Text }) {}
+class Earlier extends Query.make("Earlier", { user: Me, success: Schema.Json }) {}
+
+const exposuresWith = async (filterFor: (id: string) => { readonly tenant?: string }) => {
+  const layers = Layer.mergeAll(
+    Write.toLayer((text) =>
+      Effect.asVoid(db(Diary).replace({ _id: "d", owner: "bob", text }, { upsert: true }))
+    ),
+    Earlier.toLayer(() =>
+      Effect.map(db(Changes).find({}), (all) => all.map((it) => it.changes[0]!.before ?? null))
+    ),
+    Diary.rules(Me, { read: own, write: own }),
+    Changes.rules(Me, { read: ({ id }) => Effect.succeed(filterFor(id)) })
+  )
+  const app = (options: CloudNodeOptions) =>
+    CloudNode.layer(RpcGroup.make(Write, Earlier), {
+      ...options,
+      closed: true,
+      collections: [Diary, Changes]
+    }).pipe(Layer.provide(layers))
+  const calls = [
+    { call: "Write", user: { id: "bob" }, payload: "private remark 4711" },
+    { call: "Write", user: { id: "bob" }, payload: "later remark 4712" },
+    { call: "Earlier", user: { id: "bob" } },
+    { call: "Earlier", user: { id: "ada" } }
+  ]
+  const { access, finding } = await Effect.runPromise(
+    runScript(app, {}, { seed: 1, nodes: 1, steps: calls })
+  )
+  return (
+    finding?.detail ?? access!.exposures.map((it) => `${it.service} ${it.verb} ${it.target}`).join()
+  )
+}
+
+it("[TG14] finds a history that shows the old values of a hidden document", async () => {
+  assert.include(await exposuresWith(() => ({})), "Earlier shows changes.changes")
+  assert.equal(await exposuresWith((tenant) => ({ tenant })), "")
 })

@@ -7,9 +7,13 @@ import {
 } from "@distri/core/unstable/functions/node/Inspection"
 import type { State } from "@distri/store/state/State"
 import * as Effect from "effect/Effect"
-import type { Links, Located } from "./documents.ts"
+import { find, type Links, type Located } from "./documents.ts"
 
 export type Usage = "read" | "write"
+
+/** If `name` is a history, the name of its collection. */
+export const recordedBy = ({ triggers }: FunctionHost, name: string): string | undefined =>
+  triggers.all.find(({ history }) => history?.collection === name)?.source.collection
 
 export class Rights {
   readonly links: Links
@@ -25,8 +29,17 @@ export class Rights {
     this.links = links
   }
 
-  /** A write needs both rules, as it does in a mutation. */
-  readonly allow = Effect.fnUntraced(
+  /** A write needs both rules, as it does in a mutation. The entry of a history is as hidden as its document (TG14). */
+  readonly allow = (usage: Usage, located: Located) => {
+    const collection = recordedBy(this.host, located.collection)
+    const document = collection && find(this.state, collection, located.document["documentId"])
+    if (usage === "write" || !document) return this.allowItself(usage, located)
+    return Effect.flatMap(this.allowItself(usage, { collection, document }), (may) =>
+      may ? this.allowItself(usage, located) : Effect.succeed(false)
+    )
+  }
+
+  private readonly allowItself = Effect.fnUntraced(
     { self: this },
     function* (this: Rights, usage: Usage, located: Located) {
       const { collection, document } = located

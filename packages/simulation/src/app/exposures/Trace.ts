@@ -20,6 +20,7 @@ import { type Control, controlOf, schedulesRead } from "./controls.ts"
 import { type Leaf, leavesIn } from "./documents.ts"
 import { type Flow, isCronJob, type Output } from "./Flow.ts"
 import { readRequest } from "./requests.ts"
+import { recordedBy } from "./Rights.ts"
 import { destinationsOf } from "./uses.ts"
 
 /** One successful call of a method of `db`. */
@@ -227,7 +228,9 @@ export class Tracer {
     const [, collection, method = ""] = /^db\((.*)\)\.(\w+)$/s.exec(name) ?? []
     const host = this.host()
     if (collection === undefined || host === undefined) return
-    const isRuled = call.isRuled && host.gate.options.ruled.has(collection)
+    // The rules of a history may show more than those of its collection.
+    const isRuled =
+      call.isRuled && host.gate.options.ruled.has(collection) && !recordedBy(host, collection)
     const got = isRuled ? [] : leavesIn(call.result)
     const use = { ...call, collection, method, state: host.current(), got, isRuled }
     flow.uses.push(use)
