@@ -45,6 +45,6 @@ simulated("[TG2] a trigger replaces the job whose write has fired it", () =>
 simulated("[TG6] ClusterDistri.write is refused for a collection with triggers", () =>
   Effect.gen(function* () {
     const writing = ClusterDistri.write((yield* feeds).operations.add({ polls: 0 }))
-    assert.include((yield* Effect.flip(writing)).message, "a direct write would skip")
+    assert.include(String(yield* Effect.flip(writing)), "a direct write would skip")
   }).pipe(Effect.provide(Node), Effect.orDie)
 )
