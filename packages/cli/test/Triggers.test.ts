@@ -47,6 +47,7 @@ it.live("[TG10] edits, imports and partial restores fire triggers, and name the 
     assert.include(stderr, "there are older entries")
     assert.lengthOf(yield* json("db history orders --operator grace"), 10)
     assert.include(yield* error("db history order"), "orders")
+    assert.include(yield* error("db history order-history"), "run: distri db history orders")
     assert.match(yield* text("db triggers"), /orders +total +add, update, delete +all/)
     yield* succeed("db drop orders --yes")
     assert.equal(yield* total, 0)
@@ -119,26 +120,47 @@ it.live("[TG7] a full restore fires nothing, and no other restore counts a chang
   }).pipe(Effect.scoped)
 )
 
-it.live("[TG7] a partial restore leaves out what triggers maintain, or says what to backfill", () =>
-  Effect.gen(function* () {
-    const { file, succeed, text, total } = yield* start
-    const leftOut = "amounts is left out, since the triggers of orders maintain it"
-    yield* succeed(`db add orders {"_id":"b","shop":"s","cents":4}`)
-    for (const flags of ["--filter {}", "--on-conflict replace"]) {
-      assert.include((yield* succeed(`restore ${file} --all ${flags} --yes`)).stderr, leftOut)
-      assert.equal(yield* total, 5)
-    }
-    yield* succeed(`restore ${file} --all --filter {} --drop --yes`)
-    assert.equal(yield* total, 1)
-    // The history has kept the add of "b", and has its delete too.
-    assert.equal(yield* text("db find order-history --count"), "3")
+it.live(
+  "[TG7] a partial restore does not overwrite what triggers maintain, or says what to backfill",
+  () =>
+    Effect.gen(function* () {
+      const { file, succeed, text, total } = yield* start
+      const kept = "orders maintain amounts, so it gets only the documents that are still missing"
+      yield* succeed(`db add orders {"_id":"b","shop":"s","cents":4}`)
+      for (const flags of ["--filter {}", "--on-conflict replace"]) {
+        assert.include((yield* succeed(`restore ${file} --all ${flags} --yes`)).stderr, kept)
+        assert.equal(yield* total, 5)
+      }
+      yield* succeed(`restore ${file} --all --filter {} --drop --yes`)
+      assert.equal(yield* total, 1)
+      // The history has kept the add of "b", and has its delete too.
+      assert.equal(yield* text("db find order-history --count"), "3")
 
-    yield* Effect.andThen(succeed("db delete shops s"), succeed("db delete amounts s"))
-    yield* succeed(`restore ${file} --collection shops --collection orders --collection amounts`)
-    assert.equal(yield* total, 1)
-    yield* succeed(`db update orders a {"cents":5}`)
-    const { stderr } = yield* succeed(`restore ${file} --collection amounts --filter {} --yes`)
-    assert.include(stderr, "the triggers of orders maintain amounts; backfill it")
+      yield* Effect.andThen(succeed("db delete shops s"), succeed("db delete amounts s"))
+      yield* succeed(`restore ${file} --collection shops --collection orders --collection amounts`)
+      assert.equal(yield* total, 1)
+      yield* succeed(`db update orders a {"cents":5}`)
+      const { stderr } = yield* succeed(`restore ${file} --collection amounts --filter {} --yes`)
+      assert.include(stderr, "the triggers of orders maintain amounts; backfill it")
+    }).pipe(Effect.scoped)
+)
+
+it.live("[TG7] a restore brings back the documents that no trigger has written, beside those", () =>
+  Effect.gen(function* () {
+    const { succeed, text, total } = yield* start
+    const file = join(yield* newFolder, "backup")
+    yield* succeed(`db add shops {"_id":"idle"}`)
+    yield* Effect.andThen(
+      succeed(`db add amounts {"_id":"idle","cents":7}`),
+      succeed(`backup ${file}`)
+    )
+    for (const flags of ["--filter {} --yes", "--on-conflict keep"]) {
+      for (const name of ["orders", "amounts"])
+        yield* succeed(`db delete ${name} --filter {} --yes`)
+      yield* succeed(`restore ${file} --all ${flags}`)
+      assert.include(yield* text("db get amounts idle"), "7")
+      assert.equal(yield* total, 1)
+    }
   }).pipe(Effect.scoped)
 )
 

@@ -59,6 +59,11 @@ export const history = Command.make(
     )
     if (entries === undefined) {
       const recorded = (yield* listTriggers(client)).filter(({ isHistory }) => isHistory)
+      const own = recorded.find(({ name }) => name === collection)
+      if (own)
+        return yield* failCommand(
+          `${collection} is a history; run: distri db history ${own.collection}`
+        )
       return yield* recorded.length === 0
         ? failCommand("no collection has a history; declare one with History.make")
         : notFound(

@@ -74,16 +74,23 @@ export const restore = Effect.fnUntraced(function* (
     yield* checkWriter(selected[0]!.name, options.filter, selected[0]!.documents)
   const plans = yield* Plan.make({ ...options, all, selected, references, upgrade, checked, named })
   const sources = plans.map(({ source }) => source)
-  const { adviceFor, isHistory, leftOut } = yield* Triggered.examine(checked, sources, references)
+  const { adviceFor, isHistory, maintained } = yield* Triggered.examine(
+    checked,
+    sources,
+    references
+  )
   const wanted = plans.map((plan) => {
     const { name } = plan.source
+    if (maintained.has(name)) return changesOf(plan, { ...options, drop: false, keeps: true })
     // A history keeps its later entries, and what was erased stays so.
     return changesOf(isHistory(name) && !named.includes(name) ? onlyMissing(plan) : plan, options)
   })
-  const advice = adviceFor(wanted.flatMap(({ count, source }) => (count > 0 ? source.name : [])))
-  const concerned = wanted
-    .filter(({ source }) => !leftOut.has(source.name))
-    .filter((each) => each.count + each.same.size + leftIn(each) > 0)
+  const advice = adviceFor(
+    wanted.flatMap(({ changed, count, newer, source }) =>
+      count > 0 || (maintained.has(source.name) && changed.size + newer.size > 0) ? source.name : []
+    )
+  )
+  const concerned = wanted.filter((each) => each.count + each.same.size + leftIn(each) > 0)
   // A collection may have been empty at that moment.
   const isWhole = options.replayed !== undefined && Object.keys(options.filter).length === 0
   if (!isWhole && !plans.some(hasMatches))
@@ -100,9 +107,10 @@ export const restore = Effect.fnUntraced(function* (
   if (total === 0) return yield* note("there is nothing to change")
   yield* Effect.forEach(consequences, (each) => refuseLoss(stored, checked, each))
   if (options.restoreAccess && checked.has(members)) yield* checkOwners(concerned, isDeleted)
+  const last = concerned.filter(({ source }) => maintained.has(source.name))
   const load = yield* prepareLoad(
     checked,
-    concerned,
+    concerned.filter((each) => !last.includes(each)),
     (name, id) => isDeleted(name, id) && !mustWait(name, id)
   )
   if (!(yield* Preview.confirmByFlag(total, options))) return
@@ -115,6 +123,7 @@ export const restore = Effect.fnUntraced(function* (
     yield* deleteNewer(concerned, deleting, (name, id) => !mustWait(name, id))
     yield* load(onProgress)
     yield* deleteNewer(concerned, deleting, mustWait)
+    if (last.length > 0) yield* (yield* prepareLoad(checked, last, () => false, "keep"))(onProgress)
   }).pipe(Effect.scoped)
   yield* note(`changed ${plural(total, "document")}`)
 })
@@ -240,7 +249,8 @@ type OnProgress = (documents: number) => Effect.Effect<void>
 const prepareLoad = Effect.fnUntraced(function* (
   checked: Checked,
   all: ReadonlyArray<Changes>,
-  isDropped: (collection: string, id: string) => boolean
+  isDropped: (collection: string, id: string) => boolean,
+  onConflict: "replace" | "keep" = "replace"
 ) {
   const { documents } = yield* Client
   const collections = all
@@ -257,10 +267,10 @@ const prepareLoad = Effect.fnUntraced(function* (
     "BackupError",
     ({ issue }) => failCommand(issue)
   )
-  const target = yield* Whole.prepare(checked, collections, "replace", isDropped)
+  const target = yield* Whole.prepare(checked, collections, onConflict, isDropped)
   const sources = collections.map(Whole.withFilesChecked)
   return (onProgress: OnProgress) =>
-    Backup.restore(target, sources, { onConflict: "replace", onProgress }).pipe(
+    Backup.restore(target, sources, { onConflict, onProgress }).pipe(
       Effect.catchTag("AddAllFailed", ({ reason }) => incomplete(reason))
     )
 })

@@ -33,8 +33,8 @@ export const examine = Effect.fnUntraced(function* (
     for (const written of yield* writtenBy(name, sources))
       if (written !== name) writers.set(written, [...(writers.get(written) ?? []), name])
   const names = sources.map(({ name }) => name)
-  // A collection that others refer to, or that has triggers, is more than a result.
-  const leftOut = new Set(
+  // These go last, and lose no document. One that others refer to, or that has triggers, cannot wait that long.
+  const maintained = new Set(
     names.filter(
       (name) =>
         writers.get(name)?.some((each) => names.includes(each)) &&
@@ -45,18 +45,22 @@ export const examine = Effect.fnUntraced(function* (
   /** `changed` are the collections that the command would change if there were no triggers. */
   const adviceFor = (changed: ReadonlyArray<string>) => {
     const known = changed.flatMap((name) => {
-      const maintained = `the triggers of ${writers.get(name)?.join(", ")} maintain`
-      if (leftOut.has(name))
-        return `${name} is left out, since ${maintained} it; to overwrite it all the same, restore it alone with --collection`
-      return writers.has(name) ? `${maintained} ${name}; backfill it after this restore` : []
+      const theirs = `the triggers of ${writers.get(name)?.join(", ")} maintain`
+      if (maintained.has(name))
+        return `${theirs} ${name}, so it gets only the documents that are still missing after they have run; to overwrite the others, restore it alone with --collection`
+      return writers.has(name) ? `${theirs} ${name}; backfill it after this restore` : []
     })
     const others = changed.filter(
-      (name) => !writers.has(name) && !isHistory(name) && firing.some((each) => each !== name)
+      (name) =>
+        !/^(auth|distri)-/.test(name) &&
+        !writers.has(name) &&
+        !isHistory(name) &&
+        firing.some((each) => each !== name)
     )
     const unknown = `if the triggers of ${firing.join(", ")} maintain anything in ${others.join(", ")}, backfill it after this restore`
     return others.length > 0 ? [...known, unknown] : known
   }
-  return { adviceFor, isHistory, leftOut }
+  return { adviceFor, isHistory, maintained }
 })
 
 /** Tries to delete some stored documents, and to write some of the backup. A refusal only tells nothing. */

@@ -50,7 +50,7 @@ export const restore = Effect.fnUntraced(function* (given: Sources, options: Opt
     )
   const isExact = all && occupied.length === 0
   const checked: Checked = isExact ? new Set() : yield* listChecked(names, options.unchecked)
-  const { advice, sources } = yield* besideTriggers(checked, given, options)
+  const { advice, last, sources } = yield* besideTriggers(checked, given, options)
   const check = Effect.gen(function* () {
     if (!isExact && !options.restoreAccess)
       yield* refuseAccess(checked, sources, onConflict === "keep")
@@ -74,19 +74,23 @@ export const restore = Effect.fnUntraced(function* (given: Sources, options: Opt
   if (outcome === "previewed") return []
   // The cloud may have changed while the prompt waited.
   if (outcome === "answered") yield* check
-  const total = sources.reduce((sum, { count }) => sum + count, 0)
+  const total = [...sources, ...last].reduce((sum, { count }) => sum + count, 0)
   const onProgress = yield* Progress.counter("restoring", total)
   // A full restore also brings back what the triggers have written.
   const skipsTriggers = isExact || options.unchecked
   const writer = skipsTriggers ? (yield* withoutTriggers(client, note)).documents : target
-  return yield* Backup.restore(writer, sources.map(withFilesChecked), {
+  const results = yield* Backup.restore(writer, sources.map(withFilesChecked), {
     drop,
     onConflict,
     onProgress
   })
+  if (last.length === 0) return results
+  const keeping = yield* prepare(checked, last, "keep", () => false)
+  const rest = { onConflict: "keep", onProgress } as const
+  return [...results, ...(yield* Backup.restore(keeping, last.map(withFilesChecked), rest))]
 }, Effect.scoped)
 
-/** Leaves out what triggers maintain, keeps the entries of histories, and puts parents first (TG7). */
+/** Sets apart what triggers maintain, keeps the entries of histories, and puts parents first (TG7). */
 const besideTriggers = Effect.fnUntraced(function* (
   checked: Checked,
   given: Sources,
@@ -94,8 +98,9 @@ const besideTriggers = Effect.fnUntraced(function* (
 ) {
   const triggers = checked.size === 0 || drop ? [] : yield* Client.use(listTriggers)
   const references = triggers.length === 0 ? [] : yield* listReferences
-  const { adviceFor, isHistory, leftOut } = yield* Triggered.examine(checked, given, references)
-  const kept = given.filter(({ name }) => drop || !leftOut.has(name))
+  const { adviceFor, isHistory, maintained } = yield* Triggered.examine(checked, given, references)
+  const last = given.filter(({ name }) => !drop && maintained.has(name))
+  const kept = given.filter((each) => !last.includes(each))
   const ordered = Plan.inOrder(new Map(kept.map((each) => [each.name, each])), references)
   const sources = yield* Effect.forEach(ordered, (source) =>
     all && onConflict === "replace" && isHistory(source.name)
@@ -106,7 +111,7 @@ const besideTriggers = Effect.fnUntraced(function* (
         }))
       : Effect.succeed(source)
   )
-  return { sources, advice: adviceFor(given.map(({ name }) => name)) }
+  return { sources, last, advice: adviceFor(given.map(({ name }) => name)) }
 })
 
 /** Fails if the operator declines. Compares the documents only if somebody reads the preview. */
