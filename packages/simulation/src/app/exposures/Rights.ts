@@ -39,7 +39,8 @@ export class Rights {
     )
   }
 
-  private readonly allowItself = Effect.fnUntraced(
+  /** By the rules of its own collection alone. */
+  readonly allowItself = Effect.fnUntraced(
     { self: this },
     function* (this: Rights, usage: Usage, located: Located) {
       const { collection, document } = located

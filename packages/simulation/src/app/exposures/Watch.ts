@@ -26,7 +26,7 @@ import {
   isWrite
 } from "./judge.ts"
 import { MixWatch } from "./MixWatch.ts"
-import { Rights } from "./Rights.ts"
+import { recordedBy, Rights } from "./Rights.ts"
 import { brief } from "./texts.ts"
 import { isPlain, type Trace, Tracer, type Use } from "./Trace.ts"
 
@@ -217,7 +217,7 @@ export class Watch {
       const rights = new Rights(host, state, caller, links)
       for (const located of documents)
         for (const use of ["read", "write"] as const) {
-          const may = yield* rights.allow(use, located)
+          const may = yield* rights.allowItself(use, located)
           const audience = may
             ? links.audienceOf(caller.user as never, located.document)
             : undefined
@@ -303,7 +303,12 @@ export class Watch {
       const audience = of.before.links.audienceOf(user, breach.document)
       const { document, target, value = document, verb } = breach
       const example = `${describeCall(of.trace)}: ${verb} ${target} ${brief(value)}`
-      this.note(service._tag, breach, audience, `whose rules do not allow that${got}`, example)
+      const source = recordedBy(this.parts.host()!, target.split(".")[0]!)
+      const why =
+        source && verb === "shows"
+          ? `who may not read its document in ${source}, so the rules of this history must not allow that`
+          : "whose rules do not allow that"
+      this.note(service._tag, breach, audience, why + got, example)
     }
   }
 

@@ -130,7 +130,8 @@ export class Links {
       (this.userIds.has(value) ? [] : (this.byId.get(value) ?? [])).filter(
         (target) =>
           target.document !== document &&
-          (/(Id|_id)s?$/.test(key) || target.collection.includes(key.toLowerCase().slice(0, -1)))
+          (/(Id|_id)s?$|^tenant$/.test(key) ||
+            target.collection.includes(key.toLowerCase().slice(0, -1)))
       )
     )
   }
