@@ -3,12 +3,17 @@ import { Client, CloudNode, Collection, Database, db, Mutation } from "@distri/c
 import { assert } from "@effect/vitest"
 import { Effect, Layer, Schema } from "effect"
 import { RpcGroup } from "effect/rpc"
+import { asUpkeep } from "../../core/src/database/node/internal/triggerGate.ts"
 import { simulated } from "../../harness/simulated.ts"
 import { ClusterDistri, Queue, transact } from "../src/index.ts"
 import { Platform } from "./cloud.ts"
 
 class Feeds extends Collection.make("feeds", {
-  document: Schema.Struct({ _id: Schema.String, polls: Schema.Int }),
+  document: Schema.Struct({
+    _id: Schema.String,
+    polls: Schema.Int,
+    title: Schema.optionalKey(Schema.String)
+  }),
   triggers: ["poll"]
 }) {}
 
@@ -40,6 +45,27 @@ simulated("[TG2] a trigger replaces the job whose write has fired it", () =>
     yield* Effect.sleep("5 seconds")
     assert.equal(yield* (yield* feeds).count({ polls: 3 }), 1)
   }).pipe(Effect.provide(Node), Effect.orDie)
+)
+
+simulated(
+  "[TG2] a job waits for a document that its trigger cannot read, and keeps its attempt",
+  () =>
+    Effect.gen(function* () {
+      const { documents } = yield* Database
+      yield* Client.use(({ call }) => call(Follow, undefined))
+      const stray = {
+        _tag: "UpdateDocument",
+        collection: "feeds",
+        id: "f",
+        set: { title: 1 }
+      } as const
+      yield* Effect.andThen(asUpkeep(documents.execute(stray)), Effect.sleep("5 seconds"))
+      const waiting = { state: "pending", attempts: 1, cause: null }
+      assert.equal(yield* documents.count("distri--cluster-jobs", waiting), 1)
+      yield* asUpkeep(documents.execute({ ...stray, set: { title: "a" } }))
+      yield* Effect.sleep("5 seconds")
+      assert.equal(yield* (yield* feeds).count({ polls: 3 }), 1)
+    }).pipe(Effect.provide(Node), Effect.orDie)
 )
 
 simulated("[TG6] ClusterDistri.write is refused for a collection with triggers", () =>

@@ -92,9 +92,9 @@ export const make = <const Name extends string, Of extends Collection.Any>(
   checkOptions(options as never)
   const { fields, of, on, open, retention = 0, tenant } = { ...options }
   const retentionMs = Duration.toMillis(Duration.fromInputUnsafe(retention))
-  if (!of?.collection || !fields?.length || !(retentionMs > 0 && retentionMs <= retentionMaxMs))
+  if (!of?.collection || !fields?.length || !(retentionMs >= 1000 && retentionMs <= retentionMaxMs))
     throw new TypeError(
-      `the history "${name}" needs a collection, its fields, and a retention of up to 100 years: { of: Tickets, fields: ["title"], retention: "90 days" }`
+      `the history "${name}" needs a collection, its fields, and a retention from 1 second to 100 years: { of: Tickets, fields: ["title"], retention: "90 days" }`
     )
   const reference = of.declaredReferences?.find(({ path }) => path === tenant)
   const to = reference?.to ?? (tenant === "_id" ? of.collection : undefined)

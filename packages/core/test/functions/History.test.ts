@@ -34,6 +34,7 @@ const start = (options: object, own = {}, listed = (all: Array<Collection.Any>) 
       name: Schema.String,
       org: Schema.optionalKey(Schema.String),
       login: Schema.Struct({ password: Schema.RedactedFromValue(Schema.String) }),
+      token: Schema.RedactedFromValue(Schema.String),
       pictures: Schema.Array(StoredFile),
       until: Schema.Date
     }),
@@ -46,7 +47,9 @@ const start = (options: object, own = {}, listed = (all: Array<Collection.Any>) 
 
 it.each([
   [{ retention: undefined }, "needs a collection, its fields, and a retention"],
-  [{ retention: Infinity }, "a retention of up to 100 years"],
+  [{ retention: Infinity }, "a retention from 1 second to 100 years"],
+  [{ retention: 90 }, "a retention from 1 second"],
+  [{ tenant: "token" }, `the tenant "token", because it has a Redacted value`],
   [{ fields: [] }, "needs a collection, its fields"],
   [{ fields: ["nmae"] }, `cannot record "nmae"; choose top-level fields of "accounts": _id, name`],
   [{ fields: ["login"] }, `cannot record "login", because it has a Redacted value`],

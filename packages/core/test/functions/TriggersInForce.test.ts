@@ -3,6 +3,7 @@ import { assert } from "@effect/vitest"
 import { Effect, Option, Schedule, Schema } from "effect"
 import { Clerks, keepTotal, orderOptions, program, Shops, Totals } from "../../../harness/orders.ts"
 import { onPostgres } from "../../../harness/tags.ts"
+import { editDocument } from "../../src/client/editing.ts"
 import { ListTriggers } from "../../src/cloud/TriggerServices.ts"
 import { Execute } from "../../src/database/node/DatabaseServices.ts"
 import { Collection, db, History } from "../../src/index.ts"
@@ -93,6 +94,13 @@ onPostgres(test)(
     yield* logs(`this node is without the triggers "order-history", "total" of "orders"`)
     for (let count = 0; count < 6; count++) assert.equal(yield* cloud.run(add), "done")
     assert.equal(yield* total, 6)
+    const edit = {
+      _tag: "AddDocument",
+      collection: "orders",
+      document: { shop: "s", cents: 1 }
+    } as const
+    for (let count = 0; count < 6; count++) yield* editDocument(cloud.client, edit, {})
+    assert.equal(yield* total, 12)
 
     yield* deploy(2, earlier)
     yield* logs("no longer in force, because no running node declares them; if they come back")

@@ -55,7 +55,8 @@ export class Meter {
 
   /** Warns if `used` is over half of the limit. `where`: the collection, if the limit is that of one read or write. */
   note(limit: Limits.Limit, used: number, where?: string): void {
-    if (2 * used <= limit.max) return
+    // Distri sizes its own batches, and nobody could act on a warning about them.
+    if (2 * used <= limit.max || this.name.startsWith("distri/")) return
     const { cure, max, what } = limit
     const subject = where === undefined ? this.name : `${this.name}, on "${where}",`
     this.#host.warn(

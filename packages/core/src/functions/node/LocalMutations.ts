@@ -33,6 +33,8 @@ export class NotCommitted extends Data.TaggedError("NotCommitted")<{
   readonly message: string
   /** Set if the block was stopped, because it kept conflicting with other writes (FN67). */
   readonly isStarved?: boolean
+  /** Set if this node has declined the block, which therefore cannot commit. */
+  readonly isDeclined?: boolean
 }> {}
 
 /**
@@ -98,7 +100,8 @@ export const make: Effect.Effect<Run, never, Database | Scope.Scope> = Effect.ge
 /** A request would go to another node after these. */
 const orNotCommitted = (cause: Cause.Cause<unknown>) => {
   const error = Cause.squash(cause)
-  if (error instanceof Redirect) return Effect.fail(new NotCommitted({ message: error.reason }))
+  if (error instanceof Redirect)
+    return Effect.fail(new NotCommitted({ message: error.reason, isDeclined: !error.started }))
   if (!(error instanceof WrappedRpcError)) return Effect.failCause(cause)
   const { message } = error.error
   const isStarved = error.error._tag === "DeadlineExceeded" && error.error.conflicts !== undefined

@@ -221,16 +221,18 @@ const recordFailure = Effect.fnUntraced(function* (
   // A runner of `@distri/cluster` that starts or stops beside the consumer is no fault.
   if (isRedirect && count < lastingFailures) return
   if (isDatabaseFull(cause)) return yield* logFull(id, `the consumer ${id} waits`)
+  // Nothing is wrong with the event, so nobody should be advised to skip it.
+  if (isRedirect)
+    return yield* Effect.logWarning(
+      `the consumer ${id} waits at the event ${event}, because ${message}`
+    )
   const line = `the consumer ${id} has failed on the event ${event} (attempt ${count}), and retries it while later events wait: ${message}. If that lasts, deploy a handler and a schema that accept the event, or run: distri consumers skip ${id} ${event}`
   // Decoded, so that the log can mask its secrets. The schema may be what has thrown.
   const payload = Result.getOrUndefined(
     Result.try(() => Result.getOrUndefined(jsonText(schema).decodeStored(json)))
   )
-  if (!isRedirect) keepDefect(line, { cause, service: id, payload, payloadJson: json })
-  yield* (count < lastingFailures ? Effect.logWarning : Effect.logError)(
-    line,
-    ...(isRedirect ? [] : [cause])
-  )
+  keepDefect(line, { cause, service: id, payload, payloadJson: json })
+  yield* (count < lastingFailures ? Effect.logWarning : Effect.logError)(line, cause)
 })
 
 /** From this attempt on, a failure is logged as an error. */

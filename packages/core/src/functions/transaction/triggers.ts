@@ -45,6 +45,8 @@ export class TriggerFailed extends Error {
   override readonly name = "TriggerFailed"
 }
 
+class Unreadable extends Error {}
+
 export interface Operator {
   readonly name: string
   /** Gets the collections that the handlers of triggers write. */
@@ -90,11 +92,22 @@ export class TriggerQueue {
   #isForeign = false
   /** By collection and id: the changes with which documents have given way. */
   readonly #held = new Map<string, Change>()
-  /** What cascades and triggers have written. Undefined once any other write than a delete has fired a trigger. */
-  followersOfDeletes: Set<string> | undefined = new Set()
+  /** What cascades and triggers have changed. Undefined once any other write than a delete has fired a trigger. */
+  #followers: Set<Transaction["changes"][number]> | undefined = new Set()
 
   constructor(tx: Transaction) {
     this.#tx = tx
+  }
+
+  /** The collections to which only the cascades and triggers of deletes have added anything. */
+  get followersOfDeletes(): ReadonlySet<string> | undefined {
+    const followers = this.#followers
+    if (followers === undefined || followers.size === 0) return undefined
+    const collections = new Set(Array.from(followers, ({ collection }) => collection))
+    for (const change of this.#tx.changes)
+      if ("after" in change && change.after && !followers.has(change))
+        collections.delete(change.collection)
+    return collections
   }
 
   /** Returns an error if the transaction must not commit. */
@@ -110,8 +123,8 @@ export class TriggerQueue {
     for (const change of changes) {
       if (change.kind === "expired") continue
       this.#pending.push({ change, isCascade, isReplaced, isForeign, chain })
-      if (isCascade) this.followersOfDeletes?.add(change.collection)
-      else if (chain.length === 0 && change.after) this.followersOfDeletes = undefined
+      if (isCascade) this.#followers?.add(change)
+      else if (chain.length === 0 && change.after) this.#followers = undefined
     }
   }
 
@@ -132,8 +145,7 @@ export class TriggerQueue {
     return Effect.onExit(running, (exit) => {
       this.#chain = []
       this.#isForeign = false
-      for (const { collection } of this.followersOfDeletes ? changes.slice(start) : [])
-        this.followersOfDeletes!.add(collection)
+      for (const change of this.#followers ? changes.slice(start) : []) this.#followers!.add(change)
       this.#wasInterrupted ||= Exit.isFailure(exit)
       return Effect.void
     })
@@ -161,7 +173,9 @@ export class TriggerQueue {
         const running = history
           ? addEntry(tx, history, changed, by)
           : runHandler(trigger, changed, by, contextFor(trigger))
-        yield* Effect.catchCause(running, (cause) => this.#fail(trigger, changed.id, cause))
+        yield* Effect.catchCause(running, (cause) =>
+          this.#fail(trigger, changed.id, cause, context)
+        )
       }
     }
   }
@@ -175,9 +189,19 @@ export class TriggerQueue {
     return this.#held.delete(key) ? { ...pending, change, isReplaced: true } : pending
   }
 
-  #fail(trigger: Trigger, id: string, cause: Cause.Cause<unknown>): Effect.Effect<never> {
+  #fail(
+    trigger: Trigger,
+    id: string,
+    cause: Cause.Cause<unknown>,
+    context: Context.Context<never>
+  ): Effect.Effect<never> {
     if (Cause.hasInterruptsOnly(cause)) return Effect.failCause(cause as Cause.Cause<never>)
     const error = Object(Cause.squash(cause))
+    // A newer release may have written the document. A caller can try again, but background work must not fail for good.
+    if (error instanceof Unreadable && Context.get(context, CurrentPlace)?.isBackground) {
+      const reason = `unable to run ${describeTrigger(trigger)} for "${id}": ${error.message}`
+      return this.#tx.abort(new Redirect(reason, /* started */ false))
+    }
     // A limit has already aborted the transaction with this error.
     if (isOversized(error)) error.message += `. It was exceeded in ${describeAll(this.#chain)}`
     const message = `${describeTrigger(trigger)} has failed for "${id}", so nothing was written: ${error.message || error._tag || error}`
@@ -286,8 +310,8 @@ const decode = ({ source }: Trigger, document: Fields | undefined) => {
   return Effect.mapBothEager(decoding, {
     onSuccess: (found) => found.document,
     onFailure: ({ issue }) =>
-      new Error(
-        `it does not match the schema (${issue}); add an upgrade for it, or change it with "distri db" and --unchecked, and then backfill what the trigger maintains`
+      new Unreadable(
+        `it does not match the schema (${issue}); if a newer release has written it, finish the deploy. Otherwise add an upgrade for it, or change it with "distri db" and --unchecked, and then backfill what the trigger maintains`
       )
   })
 }

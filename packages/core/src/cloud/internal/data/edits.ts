@@ -21,6 +21,7 @@ import { asSystem } from "../../../functions/System.ts"
 import { Topics } from "../../../functions/Topics.ts"
 import { RawDatabase } from "../../../database/node/RawDatabase.ts"
 import { Ambiguous } from "../../../log/ReplicatedLog.ts"
+import { redirect } from "../../../rpc/RequestContext.ts"
 import type * as Service from "../../../rpc/Service.ts"
 import * as Sha256 from "../../../sha256.ts"
 import { audit } from "../../audit.ts"
@@ -157,6 +158,11 @@ const commit = (run: LocalMutations.Run, definition: Collection.Any, edit: Edit)
     ) as Effect.Effect<string, string>
   ).pipe(
     asOperator,
+    Effect.tapError((error) =>
+      typeof error !== "string" && "isDeclined" in error && error.isDeclined
+        ? redirect(error.message)
+        : Effect.void
+    ),
     Effect.mapBoth({
       onSuccess: Schema.decodeSync(Counts),
       onFailure: (error) =>

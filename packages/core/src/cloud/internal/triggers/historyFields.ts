@@ -21,6 +21,9 @@ export const checkHistory = (history: Any, { collection, document: { ast } }: An
     if (found !== undefined)
       throw reject(`cannot record "${field}", because it has ${found}; remove it from fields`)
   }
+  const ofTenant = tenant === undefined ? undefined : schemaAt(ast, tenant)?.ast
+  const secret = ofTenant && findUnrecordable(ofTenant)
+  if (secret) throw reject(`cannot have the tenant "${tenant}", because it has ${secret}`)
   if (tenant !== undefined && lowestAt(ast, tenant) !== "")
     throw reject(`has the tenant "${tenant}", which must be a string that every document has`)
 }

@@ -24,7 +24,7 @@ export const make = Effect.fnUntraced(function* (self: string, triggers: Trigger
     )
     const listed = isComputeOnly(info) ? call(ComputeOnly, undefined) : Effect.undefined
     return Effect.all({ node: Effect.succeed(info.node), all, listed }).pipe(
-      Effect.timeout("5 seconds"),
+      Effect.timeout(info.state === "draining" ? "1 second" : "5 seconds"),
       Effect.orElseSucceed(() => ({ node: info.node, all: undefined, listed: undefined }))
     )
   }
@@ -32,8 +32,12 @@ export const make = Effect.fnUntraced(function* (self: string, triggers: Trigger
     const views = [...SubscriptionRef.getUnsafe(nodes).values()]
     const others = views.filter((view) => view.info.node !== self && mayWrite(view))
     const replies = yield* Effect.forEach(others, ask, { concurrency: "unbounded" })
+    const leaving = new Set(
+      others.flatMap(({ info }) => (info.state === "draining" ? info.node : []))
+    )
     return {
-      isComplete: replies.every(({ all }) => all !== undefined),
+      // A node may exit without a further word, and is taken for down only much later.
+      isComplete: leaving.size === 0 && replies.every(({ all }) => all !== undefined),
       collections: replies.flatMap(({ all = [] }) => all.map(({ collection }) => collection)),
       /** A compute-only node has a say only in the collections that it lists (LM32). */
       voicesOn: (collection: string): Array<Voice> => [
@@ -42,6 +46,7 @@ export const make = Effect.fnUntraced(function* (self: string, triggers: Trigger
           .filter(({ listed }) => listed?.includes(collection) !== false)
           .map(({ all, node }) => ({
             node,
+            isLeaving: leaving.has(node),
             declared: all?.filter((each) => each.collection === collection && each.isDeclared)
           }))
       ]

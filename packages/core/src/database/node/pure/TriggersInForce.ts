@@ -14,6 +14,8 @@ export type Declaration = {
 export interface Voice {
   readonly node: string
   readonly declared: ReadonlyArray<Declaration> | undefined
+  /** If it does not answer either, it has stopped, and need not keep a trigger in force. */
+  readonly isLeaving?: boolean
 }
 
 /** Whether `own` fires whenever `other` does, and records as much. */
@@ -44,7 +46,9 @@ export const changeOf = (
   )
   const others = inForce.filter(({ name }) => !added.some((each) => each.name === name))
   const removed = others.filter((each) =>
-    voices.every(({ declared }) => declared?.some((it) => covers(it, each)) === false)
+    voices.every(({ declared, isLeaving }) =>
+      declared ? !declared.some((it) => covers(it, each)) : isLeaving
+    )
   )
   return { added, removed, next: [...others.filter((each) => !removed.includes(each)), ...added] }
 }
