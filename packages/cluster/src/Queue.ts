@@ -58,18 +58,8 @@ import { startWorkers, type Options as WorkerOptions } from "./internal/jobs/wor
 import { priorities } from "./internal/jobs/pure/Lanes.ts"
 import { delayMax } from "./internal/transact/retries.ts"
 
-export type {
-  ConsumeOptions,
-  FailedJobInfo,
-  JobInfo,
-  Limits,
-  OfferOptions,
-  QueueOptions,
-  Rate,
-  ScheduleInfo,
-  ScheduleOptions,
-  ScheduleQuery
-} from "./internal/jobs/options.ts"
+// Not `export type`, which would break `import Rate = Queue.Rate`.
+export * from "./internal/jobs/options.ts"
 
 /** The further option of `consume`. @category configuration */
 export interface FailureOptions<Value, Body> {
