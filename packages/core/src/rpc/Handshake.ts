@@ -18,7 +18,7 @@ import { VersionMismatch } from "./RpcError.ts"
  */
 export const protocol = { min: 1, max: 2 }
 /** The version of this release. It is only displayed, never compared. */
-export const release = "0.5.0"
+export const release = "0.6.0"
 
 const helloMaxBytes = 4096
 
