@@ -327,6 +327,11 @@ export const sharingBugs = {
     `if (typeof value !== "object" || value === null) return`,
     "return"
   ]),
+  userNotCopied: bug("FN20", [
+    "core/src/functions/access/fresh.ts",
+    "Context.add(context, user, value())",
+    "Context.add(context, user, sent)"
+  ]),
   liveResultNotCopied: bug("FN20", [
     "core/src/client/internal/live.ts",
     "copy(shared)",

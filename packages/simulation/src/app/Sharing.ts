@@ -8,17 +8,18 @@
  * - `db`, `publish` and `offer` get copies of their arguments, which are changed for good as soon as they return. A commit
  *   that comes later must not have a trace of that.
  * - Two runs, reads or subscribers must not get one object. Only the outermost counts, since a schema may put
- *   its default value into both.
+ *   its default value into both. A user counts only if Distri has decoded it for the call: `Me.as` and layers provide
+ *   the program's own objects.
  */
 import { DbWrite } from "@distri/core/functions/DbWrite"
-import type { Intermediary } from "@distri/core/unstable/functions/node/Inspection"
+import { type Intermediary, userKindOf } from "@distri/core/unstable/functions/node/Inspection"
 import type { State } from "@distri/store/state/State"
 import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
-import { copy, hasTrace, isChangeable, scramble, whileScrambled } from "./inPlace.ts"
+import { copy, hasTrace, isChangeable, isData, scramble, whileScrambled } from "./inPlace.ts"
 import { withSecondRuns } from "./keptReads.ts"
 import { findChanged, ReplicaWatch } from "./ReplicaWatch.ts"
 import { show, Violation } from "./Violation.ts"
@@ -51,7 +52,7 @@ export class Sharing {
   /** Like `note`, for a value that only `owner` may get. `other`: what else may have got it. */
   noteOwn(what: string, value: unknown, other: string, owner: object = {}): void {
     this.note(what, value)
-    if (!isChangeable(value)) return
+    if (!isChangeable(value) || !isData(value)) return
     if ((this.owners.get(value) ?? owner) !== owner)
       this.report(what, `is the same object as that of another ${other}`)
     this.owners.set(value, owner)
@@ -90,11 +91,13 @@ export class Sharing {
     Effect.withFiber(({ context }) => {
       // A query gets the values of its guard, and of the handler that runs it.
       const isOwn = Option.isSome(Context.getOption(context, DbWrite))
-      const note = (what: string, value: unknown) =>
-        isOwn ? this.noteOwn(what, value, "run") : this.note(what, value)
-      note(`the payload of ${name}`, payload)
-      context.mapUnsafe.forEach((service, key) => {
-        if (key.startsWith("User/")) note(`the user of ${name}`, service)
+      const note = (what: string, value: unknown, isDecoded: boolean) =>
+        isOwn && isDecoded ? this.noteOwn(what, value, "run") : this.note(what, value)
+      note(`the payload of ${name}`, payload, true)
+      const [, service] = /^the handler of (.*)/s.exec(name) ?? []
+      const decodedKind = service && userKindOf(context, service)
+      context.mapUnsafe.forEach((user, key) => {
+        if (key.startsWith("User/")) note(`the user of ${name}`, user, key === decodedKind)
       })
       return Effect.onExit(handler(payload), (exit) => Effect.sync(() => this.noteExit(name, exit)))
     })

@@ -1,7 +1,9 @@
 /** Changes dates, bytes, lists and objects in place, as a careless program does. */
-import { date, isDate } from "@distri/store/value/Compare"
+import { date, isDate, isPlain } from "@distri/store/value/Compare"
 import * as DateTime from "effect/DateTime"
+import * as Option from "effect/Option"
 import * as Predicate from "effect/Predicate"
+import * as Schema from "effect/Schema"
 
 const mark = "changed in place by the check"
 const markedTime = "1987-06-05T04:03:02.001Z"
@@ -16,6 +18,18 @@ export const hasTrace = (json: string): boolean =>
 /** Whether `scramble` changes it. Freezing does not protect a date. */
 export const isChangeable = (value: unknown): value is object =>
   isDate(value) || (Predicate.isObjectOrArray(value) && Object.isExtensible(value))
+
+/**
+ * Whether decoding always creates such an object anew. For other types it may return a constant, such as
+ * `Option.none()`, `Duration.infinity` or an instance of a `Schema.declare` type.
+ */
+export const isData = (object: object): boolean =>
+  Array.isArray(object) ||
+  isPlain(object) ||
+  isDate(object) ||
+  [Uint8Array, Map, Set].some((type) => object instanceof type) ||
+  Schema.isSchema(object.constructor) ||
+  (Option.isOption(object) && Option.isSome(object))
 
 /** Changes the object itself, and none that it holds. Returns the function that undoes this. */
 export const scramble = (object: object): (() => void) => {

@@ -65,6 +65,7 @@ it.each([
   ["readNotCopied", /^Shared: the result of db\(entries\).find shares an object with the document/],
   ["writeNotCopied", /^Shared: an argument of db or publish was changed after the call/],
   ["payloadNotCopied", /^Shared: the payload of the handler of Write is the same object/],
+  ["userNotCopied", /^Shared: the user of the handler of Write is the same object/],
   ["liveResultNotCopied", /^Shared: a live result of Since is the same object/]
 ] as const)("[SIM8] [SIM45] finds the bug %s", { tags: "long" }, async (bug, words) => {
   const broken = await withBugs([bug], () => import("./diary.ts"))

@@ -1,7 +1,9 @@
 /** Lets the simulator and the gateway read stored documents from outside, as a query would. */
+import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import type { State } from "@distri/store/state/State"
 import type { FunctionHost } from "../../database/node/FunctionHost.ts"
+import * as Service from "../../rpc/Service.ts"
 import { restrictionFor } from "../access/actors.ts"
 import { byGate, type Kind } from "../access/policies.ts"
 import { Restriction } from "../access/restriction.ts"
@@ -10,6 +12,7 @@ import { toHandler } from "../internal/definition.ts"
 import { ownRun } from "../run/ownRun.ts"
 import { makeDbRead } from "../run/reads.ts"
 import { readerOf } from "../queries/reader.ts"
+import { Queries } from "../queries/runQuery.ts"
 import { asSystem } from "../System.ts"
 
 export { requestHashOf, withRequestHash } from "../../database/protocol/internal/requestHash.ts"
@@ -38,6 +41,12 @@ export const query = (host: FunctionHost, body: () => unknown, state = host.curr
       skips: false
     })
   )
+
+/** The key of the `User` that a service declares, if it has one. `context` is that of a handler on the same node. */
+export const userKindOf = (context: Context.Context<never>, name: string): string | undefined => {
+  const service = Context.getOrUndefined(context, Queries)?.offered.get(name)
+  return service && Service.optionsOf(service).user?.key
+}
 
 /** `kind` is the key of a `User`. Without `user`, the call has none. */
 export interface Caller {
