@@ -6,7 +6,8 @@ import { App } from "distri/app"
 import { BetterAuth } from "distri/better-auth"
 import { Effect, Schema } from "effect"
 
-declare const sendMail: (to: string, subject: string, text: string) => Promise<void>
+/** A placeholder for the client of an email provider. */
+const sendMail = async (_to: string, _subject: string, _text: string) => {}
 
 class Me extends User.make("Me", Schema.Struct({ id: Schema.String, sessionId: Schema.String })) {}
 

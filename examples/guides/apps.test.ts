@@ -67,7 +67,8 @@ it.effect("the rules let an agent close a ticket, and its holder see that", () =
     yield* tickets.add({ _id: "t", orgId: "acme", isOpen: true, token: "link" })
 
     const client = yield* Client
-    const close = (id: string) => Rules.Me.as({ id, sessionId: "s" })(client.call(Rules.Close, "t"))
+    const close = (id: string) =>
+      Rules.Me.as({ id, sessionId: "s" })(client.call(Rules.Close, { ticketId: "t" }))
     assert.strictEqual((yield* Effect.flip(close("bob")))._tag, "NotAuthorized")
     yield* close("ada")
     assert.deepStrictEqual(yield* client.call(Rules.Status, { token: "link" }), [{ isOpen: false }])

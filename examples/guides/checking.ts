@@ -2,7 +2,7 @@ import { Client, Mutation } from "distri"
 import type { Sim } from "distri/simulation"
 import { Effect, Schema } from "effect"
 
-class Register extends Mutation.make("Register", {
+export class Register extends Mutation.make("Register", {
   payload: Schema.Struct({ email: Schema.String, password: Schema.String }),
   success: Schema.Struct({ id: Schema.String, sessionId: Schema.String }),
   secret: true

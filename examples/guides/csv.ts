@@ -1,5 +1,5 @@
 /** The computed download of docs/guides/uploads.md. */
-import { Client, db, Query, Service } from "distri"
+import { Client, CursorInvalid, db, Query, Service } from "distri"
 import { App } from "distri/app"
 import { Effect, Option, Schema, Stream } from "effect"
 import { Products } from "./shop.ts"
@@ -9,11 +9,12 @@ class ListProducts extends Query.make("ListProducts", {
   success: Schema.Struct({
     documents: Schema.Array(Products.document),
     next: Schema.optionalKey(Schema.String)
-  })
+  }),
+  error: CursorInvalid
 }) {}
 
 const listProducts = ListProducts.toLayer(function* ({ cursor }) {
-  return yield* Effect.orDie(db(Products).page({ limit: 500, cursor }))
+  return yield* db(Products).page({ limit: 500, cursor })
 })
 
 class ExportStock extends Service.make("ExportStock", {

@@ -1,10 +1,11 @@
-import { db, Mutation, Topic } from "distri"
+import { db, DocumentNotFound, Mutation, Topic } from "distri"
 import { App } from "distri/app"
 import { Effect, Schema } from "effect"
-import { Articles, Comments } from "./shop.ts"
+import { Articles, Comments, Id } from "./shop.ts"
 
 export class ArchiveArticle extends Mutation.make("ArchiveArticle", {
-  payload: Schema.Struct({ id: Schema.String })
+  payload: Schema.Struct({ id: Id }),
+  error: DocumentNotFound
 }) {}
 
 class ArticleArchived extends Topic.make("ArticleArchived", Schema.Struct({ id: Schema.String })) {}

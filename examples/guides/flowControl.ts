@@ -1,18 +1,19 @@
-import { Collection, db, Mutation } from "distri"
+import { Collection, db, DocumentNotFound, Mutation } from "distri"
 import { App } from "distri/app"
 import { Queue, RetryAfterError } from "distri/cluster"
-import { Effect, Schema } from "effect"
+import { Schema } from "effect"
 import { FetchHttpClient, HttpBody, HttpClient } from "effect/http"
+import { Id } from "./shop.ts"
 
-const Picture = Schema.Struct({ teamId: Schema.String, url: Schema.String })
+const Picture = Schema.Struct({ teamId: Id, url: Schema.String })
 
-class Teams extends Collection.make("teams", {
+export class Teams extends Collection.make("teams", {
   document: Schema.Struct({ _id: Schema.String, isSuspended: Schema.Boolean }),
   open: true
 }) {}
 
 class Retag extends Mutation.make("Retag", { payload: Picture }) {}
-class Suspend extends Mutation.make("Suspend", { payload: Schema.String }) {}
+class Suspend extends Mutation.make("Suspend", { payload: Id, error: DocumentNotFound }) {}
 
 class Taggings extends Queue.make("taggings", Picture, {
   group: (picture) => picture.teamId,
@@ -34,7 +35,7 @@ const retag = Retag.toLayer(function* (picture) {
 })
 
 const suspend = Suspend.toLayer(function* (teamId) {
-  yield* Effect.orDie(db(Teams).update(teamId, { set: { isSuspended: true } }))
+  yield* db(Teams).update(teamId, { set: { isSuspended: true } })
   yield* Taggings.pauseGroup(teamId)
 })
 

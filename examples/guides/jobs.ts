@@ -1,7 +1,8 @@
-import { Collection, db, Mutation } from "distri"
+import { Collection, db, DocumentNotFound, Mutation } from "distri"
 import { App } from "distri/app"
 import { Queue, read, transact } from "distri/cluster"
 import { Effect, Schedule, Schema } from "effect"
+import { Id } from "./shop.ts"
 
 export class Tickets extends Collection.make("tickets", {
   document: Schema.Struct({ _id: Schema.String, title: Schema.String, reminders: Schema.Natural }),
@@ -13,7 +14,8 @@ export class OpenTicket extends Mutation.make("OpenTicket", {
   success: Schema.String
 }) {}
 
-declare const sendMail: (text: string, options: { idempotencyKey: string }) => Effect.Effect<void>
+/** A placeholder for the client of an email provider. */
+const sendMail = (text: string, _options: { idempotencyKey: string }) => Effect.log(text)
 
 class Reminders extends Queue.make("reminders", Schema.Struct({ ticketId: Schema.String })) {}
 
@@ -53,10 +55,13 @@ export const tell = Effect.fn(function* (customer: string) {
 })
 
 class CloseTicket extends Mutation.make("CloseTicket", {
-  payload: Schema.Struct({ ticketId: Schema.String })
+  payload: Schema.Struct({ ticketId: Id }),
+  error: DocumentNotFound
 }) {}
 
 export const closeTicket = CloseTicket.toLayer(function* ({ ticketId }) {
   yield* db(Tickets).delete(ticketId)
   yield* Reminders.withdraw(ticketId)
 })
+
+export { CloseTicket, Webhooks }

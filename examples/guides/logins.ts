@@ -2,7 +2,7 @@ import { Mutation } from "distri"
 import { App } from "distri/app"
 import * as Jwt from "distri/gateway/Jwt"
 import { DistriNode } from "distri/node"
-import { type Effect, Schema } from "effect"
+import { Effect, Schema } from "effect"
 import { Me } from "./shop.ts"
 
 class Login extends Mutation.make("Login", {
@@ -12,8 +12,8 @@ class Login extends Mutation.make("Login", {
   secret: true
 }) {}
 
-/** `examples/conduit/users.ts` checks passwords. */
-declare const checkPassword: (email: string, password: string) => Effect.Effect<{ _id: string }>
+/** A placeholder that accepts any password. `examples/conduit/users.ts` has a real check. */
+const checkPassword = (email: string, _password: string) => Effect.succeed({ _id: `user-${email}` })
 
 const tokens = Jwt.make({ secret: DistriNode.secret() })
 

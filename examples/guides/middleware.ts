@@ -27,3 +27,5 @@ export const app = App.make({
   handlers: [where, tenancy],
   gateway: { forwardHeaders: ["x-tenant"] }
 })
+
+export { Where }

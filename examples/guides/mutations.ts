@@ -1,18 +1,18 @@
-import { db, Mutation } from "distri"
+import { db, DocumentNotFound, Mutation } from "distri"
 import { App } from "distri/app"
 import { ClusterDistri, Queue } from "distri/cluster"
 import { Effect, Schema } from "effect"
 import { ClusterSchema, Entity } from "effect/cluster"
 import { Rpc } from "effect/rpc"
 import { Workflow } from "effect/workflow"
-import { Orders, People, Products } from "./shop.ts"
+import { Id, Orders, People, Products } from "./shop.ts"
 
 class SoldOut extends Schema.TaggedError<SoldOut>()("SoldOut", {}) {}
 
 class Buy extends Mutation.make("Buy", {
   payload: Schema.Struct({ product: Schema.String }),
   success: Schema.String,
-  error: SoldOut
+  error: Schema.Union([SoldOut, DocumentNotFound])
 }) {}
 
 const buy = Buy.toLayer(function* ({ product }) {
@@ -25,8 +25,8 @@ const buy = Buy.toLayer(function* ({ product }) {
 class NameInUse extends Schema.TaggedError<NameInUse>()("NameInUse", {}) {}
 
 class Rename extends Mutation.make("Rename", {
-  payload: Schema.Struct({ id: Schema.String, name: Schema.String }),
-  error: NameInUse
+  payload: Schema.Struct({ id: Id.annotate({ examples: ["ada", "bob"] }), name: Schema.String }),
+  error: Schema.Union([NameInUse, DocumentNotFound])
 }) {}
 
 const rename = Rename.toLayer(function* ({ id, name }) {
@@ -36,7 +36,7 @@ const rename = Rename.toLayer(function* ({ id, name }) {
 })
 
 class Order extends Mutation.make("Order", {
-  payload: Schema.Struct({ product: Schema.String, email: Schema.String }),
+  payload: Schema.Struct({ product: Id, email: Schema.String }),
   success: Schema.String
 }) {}
 

@@ -1,10 +1,13 @@
-import { db, Mutation, Query } from "distri"
+import { db, DocumentNotFound, Mutation, Query } from "distri"
 import { App } from "distri/app"
 import { Schema } from "effect"
 import { Posts } from "./database.ts"
 
+const Id = Schema.String.check(Schema.isPattern(/^[\w-]{1,128}$/))
+
 export class Like extends Mutation.make("Like", {
-  payload: Schema.Struct({ id: Schema.String })
+  payload: Schema.Struct({ id: Id }),
+  error: DocumentNotFound
 }) {}
 
 export class Feed extends Query.make("Feed", {

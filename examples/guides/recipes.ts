@@ -1,27 +1,31 @@
 import { Collection, db } from "distri"
 import { DateTime, Effect, Option, Schema } from "effect"
 
-class Wallets extends Collection.make("wallets", {
-  document: Schema.Struct({ _id: Schema.String, cents: Schema.Int })
+export class Wallets extends Collection.make("wallets", {
+  document: Schema.Struct({ _id: Schema.String, cents: Schema.Int }),
+  open: true
 }) {}
 
-class Transfers extends Collection.make("transfers", {
+export class Transfers extends Collection.make("transfers", {
   document: Schema.Struct({
     _id: Schema.String,
     from: Schema.String,
     to: Schema.String,
     cents: Schema.Natural
-  })
+  }),
+  open: true
 }) {}
 
-class Players extends Collection.make("players", {
+export class Players extends Collection.make("players", {
   document: Schema.Struct({ _id: Schema.String, best: Schema.Int }),
-  indexes: [{ name: "best", keys: ["best"] }]
+  indexes: [{ name: "best", keys: ["best"] }],
+  open: true
 }) {}
 
-class Locks extends Collection.make("locks", {
+export class Locks extends Collection.make("locks", {
   document: Schema.Struct({ _id: Schema.String, owner: Schema.String, until: Schema.Date }),
-  expires: "until"
+  expires: "until",
+  open: true
 }) {}
 
 export const pay = Effect.fnUntraced(function* (transfer: Collection.Type<typeof Transfers>) {

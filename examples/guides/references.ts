@@ -1,7 +1,8 @@
 /** The code of docs/guides/references.md. */
-import { Collection, db, Mutation } from "distri"
+import { Collection, db, DocumentNotFound, Mutation } from "distri"
 import { App } from "distri/app"
 import { Effect, Schema } from "effect"
+import { Id } from "./shop.ts"
 
 export class People extends Collection.make("people", {
   document: Schema.Struct({ _id: Schema.String, name: Schema.String }),
@@ -29,15 +30,18 @@ export class Tasks extends Collection.make("tasks", {
   open: true
 }) {}
 
-export class DeleteProject extends Mutation.make("DeleteProject", { payload: Schema.String }) {}
+export class DeleteProject extends Mutation.make("DeleteProject", {
+  payload: Id,
+  error: DocumentNotFound
+}) {}
 
 const deleteProject = DeleteProject.toLayer((id) => db(Projects).delete(id))
 
 class StillAnOwner extends Schema.TaggedError<StillAnOwner>()("StillAnOwner", {}) {}
 
 export class DeletePerson extends Mutation.make("DeletePerson", {
-  payload: Schema.String,
-  error: StillAnOwner
+  payload: Id,
+  error: Schema.Union([StillAnOwner, DocumentNotFound])
 }) {}
 
 const deletePerson = DeletePerson.toLayer(function* (id) {

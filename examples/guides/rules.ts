@@ -1,7 +1,8 @@
-import { asSystem, Collection, db, Mutation, Query, User } from "distri"
+import { asSystem, Collection, db, DocumentNotFound, Mutation, Query, User } from "distri"
 import { App } from "distri/app"
 import { Queue, transact } from "distri/cluster"
 import { Effect, Schema } from "effect"
+import { Id } from "./shop.ts"
 
 const Login = Schema.Struct({ id: Schema.String, sessionId: Schema.String })
 
@@ -35,7 +36,11 @@ export class Tickets extends Collection.make("tickets", {
   ]
 }) {}
 
-export class Close extends Mutation.make("Close", { user: Me, payload: Schema.String }) {}
+export class Close extends Mutation.make("Close", {
+  user: Me,
+  payload: Schema.Struct({ ticketId: Id }),
+  error: DocumentNotFound
+}) {}
 
 export class Solved extends Query.make("Solved", { success: Schema.Int }) {}
 
@@ -50,7 +55,7 @@ const ticketRules = Tickets.rules(Me, {
   }
 })
 
-const close = Close.toLayer(function* (ticketId) {
+const close = Close.toLayer(function* ({ ticketId }) {
   yield* db(Tickets).update(ticketId, { set: { isOpen: false } })
 })
 
@@ -81,6 +86,15 @@ class Closings extends Queue.make(
   Schema.Struct({ ticketId: Schema.String, user: Login })
 ) {}
 
+class RequestClosing extends Mutation.make("RequestClosing", {
+  user: Me,
+  payload: Schema.Struct({ ticketId: Schema.String })
+}) {}
+
+const requestClosing = RequestClosing.toLayer(function* ({ ticketId }) {
+  yield* Closings.offer({ ticketId, user: yield* Me })
+})
+
 const closeLater = Closings.consume(function* ({ ticketId, user }) {
   const closeTicket = transact("close", function* () {
     yield* db(Tickets).updateOne({ _id: ticketId }, { set: { isOpen: false } })
@@ -103,8 +117,18 @@ const memberRules = Members.rules(Me, {
 
 export const app = App.make({
   name: "support",
-  api: [Close, Solved, Status],
+  api: [Close, Solved, Status, RequestClosing],
   collections: [Sessions, Members, Tickets],
-  handlers: [sessionRules, memberRules, ticketRules, holderRules, lookup, close, solved, status],
+  handlers: [
+    sessionRules,
+    memberRules,
+    ticketRules,
+    holderRules,
+    lookup,
+    close,
+    solved,
+    status,
+    requestClosing
+  ],
   workers: [closeLater]
 })

@@ -1,7 +1,8 @@
-import { Collection, db, Mutation } from "distri"
+import { Collection, db, DocumentNotFound, Mutation } from "distri"
 import { App } from "distri/app"
 import { InvalidSchedule, Queue } from "distri/cluster"
 import { Effect, Exit, Layer, Request, RequestResolver, Schema } from "effect"
+import { Id } from "./shop.ts"
 
 export class Teams extends Collection.make("teams", {
   document: Schema.Struct({ _id: Schema.String, cron: Schema.String }),
@@ -9,14 +10,18 @@ export class Teams extends Collection.make("teams", {
 }) {}
 
 export class PlanReport extends Mutation.make("PlanReport", {
-  payload: Schema.Struct({ teamId: Schema.String, cron: Schema.String, zone: Schema.String }),
-  error: InvalidSchedule
+  payload: Schema.Struct({
+    teamId: Id,
+    cron: Schema.String.annotate({ examples: ["0 6 * * *"] }),
+    zone: Schema.String.annotate({ examples: ["Europe/Berlin"] })
+  }),
+  error: Schema.Union([InvalidSchedule, DocumentNotFound])
 }) {}
 
 class Reports extends Queue.make("reports", Schema.String, { group: (teamId) => teamId }) {}
 
 const planReport = PlanReport.toLayer(function* ({ cron, teamId, zone }) {
-  yield* Effect.orDie(db(Teams).update(teamId, { set: { cron } }))
+  yield* db(Teams).update(teamId, { set: { cron } })
   const owner = { collection: Teams, id: teamId }
   yield* Reports.schedule(teamId, teamId, { cron, zone, owner })
 })
@@ -25,7 +30,7 @@ const report = Reports.consume(function* (teamId, { occurrence }) {
   yield* Effect.log(`the report of ${teamId} for ${occurrence?.at.toISOString()}`)
 })
 
-export class Edit extends Mutation.make("Edit", { payload: Schema.Array(Schema.String) }) {}
+export class Edit extends Mutation.make("Edit", { payload: Schema.Array(Id) }) {}
 
 class Indexings extends Queue.make("indexings", Schema.String) {}
 

@@ -41,3 +41,5 @@ class Contacts extends Collection.make("contacts", {
 
 export const byName = (orgId: string) =>
   db(Contacts).find({ filter: { orgId }, sort: [["name.$folded", 1]] })
+
+export { Contacts, Search, Tickets }

@@ -1,6 +1,9 @@
-/** The user and the collections that several pages use. */
+/** The user, the id and the collections that several pages use. */
 import { Collection, User } from "distri"
 import { Schema } from "effect"
+
+/** A write with an empty or overlong id is a defect, so payloads reject such ids. */
+export const Id = Schema.String.check(Schema.isPattern(/^[\w-]{1,128}$/))
 
 export class Me extends User.make("Me", Schema.Struct({ id: Schema.String })) {}
 

@@ -15,3 +15,5 @@ export const shelf = Shelf.toLayer({
       yield* db(Products).update(address.entityId, { inc: { stock: payload.items } })
     })
 })
+
+export { Shelf }

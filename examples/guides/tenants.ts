@@ -1,10 +1,10 @@
 /** The code of docs/guides/tenants.md. */
 import { organization } from "better-auth/plugins/organization"
-import { asSystem, Collection, db, Files, Mutation, StoredFile, User } from "distri"
+import { asSystem, Collection, db, Files, Mutation, StoredFile, Upload, User } from "distri"
 import { App } from "distri/app"
 import { BetterAuth } from "distri/better-auth"
 import { Queue, read, transact } from "distri/cluster"
-import { Option, Schema, Stream } from "effect"
+import { Effect, Option, Schema, Stream } from "effect"
 
 class Me extends User.make("Me", Schema.Struct({ id: Schema.String, sessionId: Schema.String })) {}
 
@@ -30,6 +30,10 @@ function* ofMyOrganizations(me: { id: string }) {
 }
 
 const reportRules = Reports.rules(Me, { read: ofMyOrganizations, write: ofMyOrganizations })
+
+class SendFile extends Upload.make("SendFile", { user: Me }) {}
+
+const sendFile = SendFile.toLayer(() => Effect.succeed(true))
 
 class AddReport extends Mutation.make("AddReport", {
   user: Me,
@@ -57,9 +61,9 @@ const countLines = Counts.consume(function* ({ reportId }) {
 
 export const app = App.make({
   name: "reports",
-  api: [AddReport],
+  api: [SendFile, AddReport],
   collections: [Reports],
-  handlers: [reportRules, addReport],
+  handlers: [reportRules, sendFile, addReport],
   workers: [countLines],
   accounts: auth
 })

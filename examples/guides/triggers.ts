@@ -1,7 +1,8 @@
-import { asSystem, Collection, db, History, Mutation, Query, User } from "distri"
+import { asSystem, Collection, db, DuplicateKey, History, Mutation, Query, User } from "distri"
 import { App } from "distri/app"
 import { Queue, transact } from "distri/cluster"
 import { Effect, Schema } from "effect"
+import { Id } from "./shop.ts"
 
 export class Me extends User.make("Me", Schema.Struct({ id: Schema.String })) {}
 
@@ -82,7 +83,8 @@ const orderChanges = OrderChanges.toLayer(({ orderId }) =>
 
 export class SaveOrder extends Mutation.make("SaveOrder", {
   user: Me,
-  payload: Schema.Struct({ _id: Schema.String, cents: Schema.Int, isPaid: Schema.Boolean })
+  payload: Schema.Struct({ _id: Id, cents: Schema.Int, isPaid: Schema.Boolean }),
+  error: DuplicateKey
 }) {}
 
 const saveOrder = SaveOrder.toLayer(function* (order) {

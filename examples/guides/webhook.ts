@@ -4,13 +4,14 @@ import { App } from "distri/app"
 import { Config, Effect, Redacted, Schema } from "effect"
 import { HttpRouter, HttpServerResponse } from "effect/http"
 import { createHmac, timingSafeEqual } from "node:crypto"
+import { Id } from "./shop.ts"
 
 export class Payments extends Collection.make("payments", {
   document: Schema.Struct({ _id: Schema.String, cents: Schema.Int }),
   open: true
 }) {}
 
-const Payment = Schema.Struct({ id: Schema.String, cents: Schema.Int })
+const Payment = Schema.Struct({ id: Id, cents: Schema.Int })
 
 class RecordPayment extends Mutation.make("RecordPayment", { payload: Payment }) {}
 
@@ -47,3 +48,5 @@ export const app = App.make({
   handlers: [recordPayment],
   routes: webhook
 })
+
+export { RecordPayment, recordPayment, webhook }

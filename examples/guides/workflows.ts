@@ -5,22 +5,29 @@ import { Effect, Schema } from "effect"
 import { Activity, DurableClock, Workflow } from "effect/workflow"
 import { Products } from "./shop.ts"
 
-declare const chargeCard: (card: string, idempotencyKey: string) => Promise<void>
+/** A placeholder for the client of a payment provider. */
+const chargeCard = async (_card: string, _idempotencyKey: string) => {}
 
 const Order = Schema.Struct({ id: Schema.String, product: Schema.String, card: Schema.String })
 
 export class PlaceOrder extends Mutation.make("PlaceOrder", { payload: Order }) {}
 
+class SoldOut extends Schema.TaggedError<SoldOut>()("SoldOut", {}) {}
+
 const Fulfil = Workflow.make("Fulfil", {
   payload: Order,
+  error: SoldOut,
   idempotencyKey: (order) => order.id
 })
 
 const fulfil = Fulfil.toLayer(
   Effect.fnUntraced(function* ({ card, product }) {
-    const reserve = transact("reserve", function* () {
-      yield* db(Products).update(product, { inc: { stock: -1 } })
+    const takeOne = Effect.gen(function* () {
+      const inStock = { _id: product, stock: { $gt: 0 } }
+      const { matched } = yield* db(Products).updateOne(inStock, { inc: { stock: -1 } })
+      if (matched === 0) return yield* new SoldOut()
     })
+    const reserve = transact("reserve", () => takeOne, { error: SoldOut })
     const putBack = transact("put back", function* () {
       yield* db(Products).update(product, { inc: { stock: 1 } })
     })
