@@ -1,10 +1,10 @@
 import { db, DocumentNotFound, Mutation, Topic } from "distri"
 import { App } from "distri/app"
 import { Effect, Schema } from "effect"
-import { Articles, Comments, Id } from "./shop.ts"
+import { Articles, Comments } from "./shop.ts"
 
 export class ArchiveArticle extends Mutation.make("ArchiveArticle", {
-  payload: Schema.Struct({ id: Id }),
+  payload: Schema.Struct({ id: Schema.String }),
   error: DocumentNotFound
 }) {}
 

@@ -3,9 +3,8 @@ import { App } from "distri/app"
 import { Queue, RetryAfterError } from "distri/cluster"
 import { Schema } from "effect"
 import { FetchHttpClient, HttpBody, HttpClient } from "effect/http"
-import { Id } from "./shop.ts"
 
-const Picture = Schema.Struct({ teamId: Id, url: Schema.String })
+const Picture = Schema.Struct({ teamId: Schema.String, url: Schema.String })
 
 export class Teams extends Collection.make("teams", {
   document: Schema.Struct({ _id: Schema.String, isSuspended: Schema.Boolean }),
@@ -13,7 +12,10 @@ export class Teams extends Collection.make("teams", {
 }) {}
 
 class Retag extends Mutation.make("Retag", { payload: Picture }) {}
-class Suspend extends Mutation.make("Suspend", { payload: Id, error: DocumentNotFound }) {}
+class Suspend extends Mutation.make("Suspend", {
+  payload: Schema.String,
+  error: DocumentNotFound
+}) {}
 
 class Taggings extends Queue.make("taggings", Picture, {
   group: (picture) => picture.teamId,

@@ -2,7 +2,6 @@ import { Collection, db, DocumentNotFound, Mutation } from "distri"
 import { App } from "distri/app"
 import { Queue, read, transact } from "distri/cluster"
 import { Effect, Schedule, Schema } from "effect"
-import { Id } from "./shop.ts"
 
 export class Tickets extends Collection.make("tickets", {
   document: Schema.Struct({ _id: Schema.String, title: Schema.String, reminders: Schema.Natural }),
@@ -55,7 +54,7 @@ export const tell = Effect.fn(function* (customer: string) {
 })
 
 class CloseTicket extends Mutation.make("CloseTicket", {
-  payload: Schema.Struct({ ticketId: Id }),
+  payload: Schema.Struct({ ticketId: Schema.String }),
   error: DocumentNotFound
 }) {}
 

@@ -5,7 +5,7 @@ import { Effect, Schema } from "effect"
 import { ClusterSchema, Entity } from "effect/cluster"
 import { Rpc } from "effect/rpc"
 import { Workflow } from "effect/workflow"
-import { Id, Orders, People, Products } from "./shop.ts"
+import { Orders, People, Products } from "./shop.ts"
 
 class SoldOut extends Schema.TaggedError<SoldOut>()("SoldOut", {}) {}
 
@@ -25,7 +25,10 @@ const buy = Buy.toLayer(function* ({ product }) {
 class NameInUse extends Schema.TaggedError<NameInUse>()("NameInUse", {}) {}
 
 class Rename extends Mutation.make("Rename", {
-  payload: Schema.Struct({ id: Id.annotate({ examples: ["ada", "bob"] }), name: Schema.String }),
+  payload: Schema.Struct({
+    id: Schema.String.annotate({ examples: ["ada", "bob"] }),
+    name: Schema.String
+  }),
   error: Schema.Union([NameInUse, DocumentNotFound])
 }) {}
 
@@ -36,7 +39,7 @@ const rename = Rename.toLayer(function* ({ id, name }) {
 })
 
 class Order extends Mutation.make("Order", {
-  payload: Schema.Struct({ product: Id, email: Schema.String }),
+  payload: Schema.Struct({ product: Schema.String, email: Schema.String }),
   success: Schema.String
 }) {}
 

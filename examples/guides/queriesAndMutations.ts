@@ -3,10 +3,8 @@ import { App } from "distri/app"
 import { Schema } from "effect"
 import { Posts } from "./database.ts"
 
-const Id = Schema.String.check(Schema.isPattern(/^[\w-]{1,128}$/))
-
 export class Like extends Mutation.make("Like", {
-  payload: Schema.Struct({ id: Id }),
+  payload: Schema.Struct({ id: Schema.String }),
   error: DocumentNotFound
 }) {}
 

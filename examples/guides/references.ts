@@ -2,7 +2,6 @@
 import { Collection, db, DocumentNotFound, Mutation } from "distri"
 import { App } from "distri/app"
 import { Effect, Schema } from "effect"
-import { Id } from "./shop.ts"
 
 export class People extends Collection.make("people", {
   document: Schema.Struct({ _id: Schema.String, name: Schema.String }),
@@ -31,7 +30,7 @@ export class Tasks extends Collection.make("tasks", {
 }) {}
 
 export class DeleteProject extends Mutation.make("DeleteProject", {
-  payload: Id,
+  payload: Schema.String,
   error: DocumentNotFound
 }) {}
 
@@ -40,7 +39,7 @@ const deleteProject = DeleteProject.toLayer((id) => db(Projects).delete(id))
 class StillAnOwner extends Schema.TaggedError<StillAnOwner>()("StillAnOwner", {}) {}
 
 export class DeletePerson extends Mutation.make("DeletePerson", {
-  payload: Id,
+  payload: Schema.String,
   error: Schema.Union([StillAnOwner, DocumentNotFound])
 }) {}
 

@@ -2,7 +2,6 @@ import { asSystem, Collection, db, DocumentNotFound, Mutation, Query, User } fro
 import { App } from "distri/app"
 import { Queue, transact } from "distri/cluster"
 import { Effect, Schema } from "effect"
-import { Id } from "./shop.ts"
 
 const Login = Schema.Struct({ id: Schema.String, sessionId: Schema.String })
 
@@ -38,7 +37,7 @@ export class Tickets extends Collection.make("tickets", {
 
 export class Close extends Mutation.make("Close", {
   user: Me,
-  payload: Schema.Struct({ ticketId: Id }),
+  payload: Schema.Struct({ ticketId: Schema.String }),
   error: DocumentNotFound
 }) {}
 

@@ -2,7 +2,6 @@ import { Collection, db, DocumentNotFound, Mutation } from "distri"
 import { App } from "distri/app"
 import { InvalidSchedule, Queue } from "distri/cluster"
 import { Effect, Exit, Layer, Request, RequestResolver, Schema } from "effect"
-import { Id } from "./shop.ts"
 
 export class Teams extends Collection.make("teams", {
   document: Schema.Struct({ _id: Schema.String, cron: Schema.String }),
@@ -11,7 +10,7 @@ export class Teams extends Collection.make("teams", {
 
 export class PlanReport extends Mutation.make("PlanReport", {
   payload: Schema.Struct({
-    teamId: Id,
+    teamId: Schema.String,
     cron: Schema.String.annotate({ examples: ["0 6 * * *"] }),
     zone: Schema.String.annotate({ examples: ["Europe/Berlin"] })
   }),
@@ -30,7 +29,7 @@ const report = Reports.consume(function* (teamId, { occurrence }) {
   yield* Effect.log(`the report of ${teamId} for ${occurrence?.at.toISOString()}`)
 })
 
-export class Edit extends Mutation.make("Edit", { payload: Schema.Array(Id) }) {}
+export class Edit extends Mutation.make("Edit", { payload: Schema.Array(Schema.String) }) {}
 
 class Indexings extends Queue.make("indexings", Schema.String) {}
 

@@ -2,7 +2,7 @@
 import { Collection, User } from "distri"
 import { Schema } from "effect"
 
-/** A write with an empty or overlong id is a defect, so payloads reject such ids. */
+/** For a payload that chooses the id of something new. Storing an empty or overlong id is a defect. */
 export const Id = Schema.String.check(Schema.isPattern(/^[\w-]{1,128}$/))
 
 export class Me extends User.make("Me", Schema.Struct({ id: Schema.String })) {}

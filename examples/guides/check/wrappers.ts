@@ -40,7 +40,7 @@ export const database = App.make({
   ]
 })
 
-class Tell extends Mutation.make("Tell", { payload: Id }) {}
+class Tell extends Mutation.make("Tell", { payload: Text }) {}
 
 export const jobs = App.make({
   api: [Jobs.OpenTicket, Jobs.CloseTicket, Tell],
@@ -69,7 +69,7 @@ export const rateLimits = App.make({
   ]
 })
 
-const Wallet = Id.annotate({ examples: ["ada", "bob"] })
+const Wallet = Text.annotate({ examples: ["ada", "bob"] })
 const Lock = Struct({ name: Id, owner: Text })
 class Pay extends Mutation.make("Pay", {
   payload: Struct({ ...Recipes.Transfers.document.fields, _id: Id, from: Wallet, to: Wallet }),

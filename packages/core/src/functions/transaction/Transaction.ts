@@ -31,6 +31,7 @@ import * as Work from "@distri/store/Work"
 import { inMutation, Isolation } from "../../database/caller/internal/isolation.ts"
 import type { Any } from "../../database/collection/Collection.ts"
 import { storedDefinition } from "../../database/collection/internal/createCollection.ts"
+import { checkTarget } from "../../database/collection/internal/impossibleId.ts"
 import { suppliedBy } from "../../database/collection/internal/upgrades/supplied.ts"
 import type { FunctionHost } from "../../database/node/FunctionHost.ts"
 import { isSystemCollection } from "../../database/node/internal/systemCollections.ts"
@@ -201,6 +202,8 @@ export class Transaction {
     if (definition.declaredBound && this.#isSerial)
       yield* this.host.throttle?.delayOf(operation as never, 4) ?? Effect.void
     const permit = this.rules && (yield* this.rules.permitFor(definition))
+    const notFound = checkTarget(operation)
+    if (notFound) return yield* notFound
     if (permit) {
       const authorizing = Access.authorize(this, definition, operation, permit)
       operation = yield* Collisions.hide(this, { definition, operation, permit }, authorizing)

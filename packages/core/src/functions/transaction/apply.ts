@@ -30,6 +30,7 @@ import {
   isDependent,
   resolveAll
 } from "../../database/collection/internal/defaults/completeUpdate.ts"
+import { checkTarget } from "../../database/collection/internal/impossibleId.ts"
 import { pickDefined } from "../../database/protocol/internal/pickDefined.ts"
 import { reject } from "../../database/protocol/internal/refusals.ts"
 import {
@@ -86,7 +87,9 @@ export const validate = (tx: Transaction, definition: Any, given: DbOperation) =
       if (excess) return tx.abort(excess)
       for (const single of singlesOf(operation)) {
         const invalid = Validate.check(single)
-        if (invalid) return tx.abort(Limits.withCure(tx.meter.name, errorOf(invalid)))
+        // A missing target fails later, after the rules.
+        if (invalid && !checkTarget(single))
+          return tx.abort(Limits.withCure(tx.meter.name, errorOf(invalid)))
       }
       // The documents that the committed batch returns are reserved for the mutation's outcome.
       return "returning" in operation && !("filter" in operation)

@@ -30,6 +30,7 @@ import { checked, findInTyped } from "./checkedDocuments.ts"
 import { checkingReferences } from "./checkedReferences.ts"
 import { create, storedDefinition } from "./createCollection.ts"
 import * as DocumentCodec from "./documentCodec.ts"
+import { checkTarget } from "./impossibleId.ts"
 import { migrate } from "./migration.ts"
 import { refusingOutdated } from "./outdatedReads.ts"
 import { pinOf } from "./pin.ts"
@@ -145,13 +146,16 @@ const makeWrites = <S extends DocumentSchema, E>(
   codec: DocumentCodec.DocumentCodec<S["Type"]>
 ): CollectionWrites<S, E> => {
   const operations = TypedOperations.make(definition, codec, markDefaults)
-  const replace = ReplaceDocument.make(documents, definition)
+  const send: Documents<E>["execute"] = (operation, options) => {
+    const notFound = checkTarget(operation)
+    return notFound ? Effect.fail(notFound) : documents.execute(operation, options)
+  }
+  const replace = ReplaceDocument.make({ execute: send, get: documents.get }, definition)
 
   const execute = (
     operation: Effect.Effect<UserOperation, InvalidDocument>,
     { idempotencyKey, timeout }: WriteOptions = {}
-  ) =>
-    Effect.flatMap(operation, (encoded) => documents.execute(encoded, { idempotencyKey, timeout }))
+  ) => Effect.flatMap(operation, (encoded) => send(encoded, { idempotencyKey, timeout }))
 
   // A result has `found` only if the write had the option `returning`.
   const withDecodedDocuments = (written: Written) =>

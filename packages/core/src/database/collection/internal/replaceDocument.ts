@@ -60,7 +60,10 @@ export const buildOperation = (
  * Builds `replace`. `declaredFields` is undefined if the schema's fields cannot be listed, as for a record.
  * `replace` then overwrites the whole document.
  */
-export const make = <E>({ execute, get }: Documents<E>, definition: Definition<DocumentSchema>) => {
+export const make = <E>(
+  { execute, get }: Pick<Documents<E>, "execute" | "get">,
+  definition: Definition<DocumentSchema>
+) => {
   const [{ collection }, declaredFields] = [definition, fieldsOf(definition)]
   /** Sends one update. If it is rejected at a non-object value, sends another that replaces that value. */
   const write = Effect.fnUntraced(function* (

@@ -40,6 +40,7 @@ import { guardRead, guardWrite, Isolation, type Kind } from "../isolation.ts"
 import { pickDefined } from "../../../protocol/internal/pickDefined.ts"
 import { refuse } from "../../../protocol/internal/refusals.ts"
 import { traced } from "../tracedDocuments.ts"
+import { checkTarget } from "../../../collection/internal/impossibleId.ts"
 import * as TypedOperations from "../../../collection/internal/typedOperations.ts"
 import { withIds } from "../withIds.ts"
 import {
@@ -283,10 +284,13 @@ const typedCollection = (
   const checked = <A, E>(query: object, read: Effect.Effect<A, E>) =>
     suppliedBy(definition) ? Effect.andThen(refuseOutdated(query), read) : read
   const exists = (name: string, _id: string) => Effect.map(count(name, { _id }), Boolean)
-  const execute: Transaction["execute"] = (operation) =>
-    definition.declaredReferences
+  const execute: Transaction["execute"] = (operation) => {
+    const notFound = checkTarget(operation)
+    if (notFound) return orAbort(Effect.fail(notFound))
+    return definition.declaredReferences
       ? Effect.andThen(orAbort(requireTargets(definition, operation, exists)), unchecked(operation))
       : unchecked(operation)
+  }
   return {
     get: (id) =>
       Effect.map(find({ filter: { _id: String(id) } }), ([document]) =>
