@@ -39,11 +39,15 @@ export const deploy = (cloud: Cloud, definition: Collection.Any, nodes = cloud.n
   )
 
 /** Restarts a follower, and returns one of its services. */
-export const exposed = Effect.fnUntraced(function* (cloud: Cloud, service: any) {
+export const exposed = Effect.fnUntraced(function* (
+  cloud: Cloud,
+  service: any,
+  options: Parameters<Cloud["start"]>[1] = bounded
+) {
   const { port, stop } = cloud.nodes.find((node) => node !== cloud.leader)!
   let own: any
   const expose = Layer.effectDiscard(service.useSync((it: unknown) => (own = it)))
   yield* stop
-  yield* Effect.provideService(cloud.start(port, bounded), Extension, expose as never)
+  yield* Effect.provideService(cloud.start(port, options), Extension, expose as never)
   return own
 })
