@@ -205,6 +205,7 @@ const search = Effect.fnUntraced(function* (input: Input, settings: Thread.Setti
     seeds: ran,
     ms: elapsedMs(),
     coverage: Coverage.withoutHints(coverage),
+    neverReturnedData: Coverage.neverReturnedData(coverage),
     exposures: access.exposures
   }
   const coverageMin = input.coverageMin ?? (input.seed === undefined ? first.coverageMin : 0)
@@ -219,8 +220,8 @@ const search = Effect.fnUntraced(function* (input: Input, settings: Thread.Setti
   }
 })
 
-const describeRun = (seed: number, { eventCount, simulatedMs }: RunProgress) =>
-  `seed ${seed}: ${formatDuration(simulatedMs)} simulated, ${plural(eventCount, "event")}`
+const describeRun = (seed: number, { checkedCount, eventCount, simulatedMs }: RunProgress) =>
+  `seed ${seed}: ${formatDuration(simulatedMs)} simulated, ${plural(eventCount, "event")}, ${plural(checkedCount, "check")}`
 
 /** The first seed runs in any case. */
 function* seedsUntil(isOver: () => boolean, at: (place: number) => number, count: number) {

@@ -50,7 +50,7 @@ export const start = Effect.fnUntraced(function* (settings: Settings) {
   )
   worker.stdout.on("data", (bytes) => settings.showsOutput && stderr.write(bytes))
   const ask = requester(worker)
-  const probe = { progress: () => progress.eventCount, cpuMs: cpuClockOf(worker) }
+  const probe = { progress: progress.total, cpuMs: cpuClockOf(worker) }
 
   /** Fails as `Stuck` when `limit` returns, with the place where the program is. */
   const stuckAfter = Effect.fnUntraced(function* (limit: Effect.Effect<string>) {

@@ -1,6 +1,6 @@
 /** The entry point of a thread of `distri check`: loads the user's program, and simulates it on request. */
 import { checkSeed, explain, isRehearsal, type SeedResult } from "@distri/simulation/app/check"
-import { OnAdvance, OnNativeWait } from "@distri/simulation/unstable/kernel/OnAdvance"
+import { OnAdvance, OnChecked, OnNativeWait } from "@distri/simulation/unstable/kernel/OnAdvance"
 import * as Effect from "effect/Effect"
 import { enableCompileCache } from "node:module"
 import { parentPort, workerData } from "node:worker_threads"
@@ -33,6 +33,7 @@ const onNativeWait = (names: string) => {
 const simulate = <A, E>(runs: Effect.Effect<A, E>) =>
   runs.pipe(
     Effect.provideService(OnAdvance, progress.update),
+    Effect.provideService(OnChecked, progress.countChecked),
     Effect.provideService(OnNativeWait, onNativeWait),
     Effect.runPromise
   )
@@ -56,7 +57,10 @@ const requests = {
     isExiting = true
     if (progress.awaitedServices === "") process.exit()
   },
-  check: (seed: number) => simulate(checkSeed(project.app, project.options, seed)),
+  check: (seed: number) => {
+    progress.reset()
+    return simulate(checkSeed(project.app, project.options, seed))
+  },
   explain: (finding: Finding) =>
     simulate(explain(project.app, project.options, finding, (runs) => reply({ runs })))
 }

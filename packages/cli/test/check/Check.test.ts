@@ -73,7 +73,10 @@ it("[SIM28] --seed-timeout limits a seed's real time, and progress is shown mean
     terminal
   )
   assert.include(stdout, "Stuck: the program was still running after 1s of real time")
-  assert.match(stderr, /checking: 0 seeds of 1 done \(seed 1: .+ simulated, [\d,]+ events?\)/)
+  assert.match(
+    stderr,
+    /checking: 0 seeds of 1 done \(seed 1: .+ simulated, [\d,]+ events?, [\d,]+ checks?\)/
+  )
   assert.strictEqual(status, 1)
 })
 

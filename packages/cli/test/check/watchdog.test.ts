@@ -3,6 +3,7 @@ import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as TestClock from "effect/testing/TestClock"
+import { RunProgress } from "../../src/check/RunProgress.ts"
 import { awaitStall } from "../../src/check/watchdog.ts"
 
 it.effect.each([
@@ -26,4 +27,24 @@ it.effect.each([
     yield* TestClock.adjust("2 minutes")
     assert.strictEqual(yield* Fiber.join(watching), stallsAtMs)
   })
+)
+
+it.effect(
+  "[SIM28] the check's own analysis is progress, although simulated time stands still",
+  () =>
+    Effect.gen(function* () {
+      const [clock, progress] = [yield* Clock.Clock, new RunProgress()]
+      yield* Effect.sync(progress.countChecked).pipe(
+        Effect.delay(1000),
+        Effect.repeat({ times: 19 }),
+        Effect.forkChild
+      )
+      const probe = { progress: progress.total, cpuMs: () => clock.currentTimeMillisUnsafe() }
+      const watching = yield* awaitStall(probe, 5000).pipe(
+        Effect.andThen(Clock.currentTimeMillis),
+        Effect.forkChild
+      )
+      yield* TestClock.adjust("2 minutes")
+      assert.closeTo(yield* Fiber.join(watching), 25_000, 500)
+    })
 )

@@ -31,8 +31,12 @@ export interface Request {
 /** A result or a declared error, as JSON. Undefined if the cloud gave neither. */
 export type Answer = { readonly result: unknown } | { readonly error: unknown } | undefined
 
-/** Gets each first call that has ended, and its error if it has failed. */
-export type OnEnd = (service: string, failure: { readonly error: unknown } | undefined) => void
+/** Gets each first call that has ended, and its error if it has failed. `result` is JSON. */
+export type OnEnd = (
+  service: string,
+  failure: { readonly error: unknown } | undefined,
+  result?: unknown
+) => void
 
 /** As a client has by default. A long poll gets less, since it would use it up. */
 export const timeoutSeconds = 30
@@ -48,6 +52,13 @@ export const obstacleOf = (service: Service.Any): string | undefined => {
 
 export const writes = (service: Service.Any): boolean =>
   ["keyed", "once"].includes(Service.optionsOf(service).repeat)
+
+/** Whether the purpose of a service is its result. */
+export const returnsData = (service: Service.Any): boolean => {
+  const { output, success } = Parts.of(service)
+  const isVoid = ["Void", "Undefined", "Null"].includes((output ?? success).ast._tag)
+  return !writes(service) && !isVoid && definitionOf(service) === undefined
+}
 
 export class Calls {
   /** The first call that could not be made. */
@@ -88,7 +99,8 @@ export class Calls {
       const answer = answerOf(service, exit)
       this.onEnd(
         service._tag,
-        Exit.isSuccess(exit) ? undefined : { error: Cause.squash(exit.cause) }
+        Exit.isSuccess(exit) ? undefined : { error: Cause.squash(exit.cause) },
+        Object(answer).result
       )
       if (Exit.isSuccess(exit)) {
         this.successes.push({ ...request, result: exit.value })

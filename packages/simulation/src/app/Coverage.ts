@@ -11,6 +11,8 @@ export const succeeded = "succeeded"
 export const empty: Coverage = {}
 
 const [said, lacked] = ["hint: said ", "hint: lacked "]
+/** Counts the successful reads whose result was empty. */
+const wasEmpty = "hint: was empty"
 const isHint = (ending: string) => ending.startsWith("hint: ")
 /** Messages may quote what was sent, and so differ without end. */
 const endingsMax = 40
@@ -23,7 +25,8 @@ export const merge = (a: Coverage, b: Coverage): Coverage => {
       if (!ending.startsWith(said) || ending in counts || Object.keys(counts).length < endingsMax)
         counts[ending] = (counts[ending] ?? 0) + count
     if (counts[succeeded])
-      for (const hint of Object.keys(counts).filter(isHint)) delete counts[hint]
+      for (const hint of Object.keys(counts).filter(isHint))
+        if (hint !== wasEmpty) delete counts[hint]
     sum[service] = counts
   }
   return sum
@@ -44,6 +47,13 @@ export const ofCall = (
       .replaceAll(/[\w@-]*\d[\w@-]*/g, "…")
   return { [service]: { [name]: 1, ...(words && { [`${said}${name}: ${words}`]: 1 }) } }
 }
+
+/** Whether a JSON result has anything but empty lists, empty strings, zeros, `false` and `null`. */
+export const hasData = (json: unknown): boolean =>
+  typeof json === "object" && json !== null ? Object.values(json).some(hasData) : Boolean(json)
+
+/** Of a successful read without data. */
+export const ofEmptyResult = (service: string): Coverage => ({ [service]: { [wasEmpty]: 1 } })
 
 /** Of a call for whose `field` there was no document. */
 export const ofLack = (service: string, field: string): Coverage => ({
@@ -68,7 +78,25 @@ export const withoutHints = (coverage: Coverage): Coverage =>
 export const neverSucceeded = (coverage: Coverage): ReadonlyArray<string> =>
   Object.keys(coverage).filter((service) => !coverage[service]![succeeded])
 
-export const describe = (coverage: Coverage): string => {
+/** The reads that have succeeded, but only with empty results. A leak in them would not show. */
+export const neverReturnedData = (coverage: Coverage): ReadonlyArray<string> =>
+  Object.entries(coverage).flatMap(([service, endings]) =>
+    endings[succeeded] && endings[succeeded] === endings[wasEmpty] ? service : []
+  )
+
+export const describe = (coverage: Coverage): string =>
+  [describeSuccesses(coverage), ...describeEmptyReads(coverage)].join("\n")
+
+const describeEmptyReads = (coverage: Coverage) => {
+  const services = neverReturnedData(coverage)
+  if (services.length === 0) return []
+  return [
+    `These services never returned data, so they are not checked for leaks: ${services.join(", ")}`,
+    "Run more seeds, or store the documents that they read with the setup option."
+  ]
+}
+
+const describeSuccesses = (coverage: Coverage): string => {
   const all = Object.values(coverage)
   const never = neverSucceeded(coverage)
   const calls = total(all.flatMap(callsOf).map(([, count]) => count))

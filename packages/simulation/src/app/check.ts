@@ -32,6 +32,8 @@ export interface CheckReport {
   /** By service: how many calls have `"succeeded"`, and how many ended in each error. */
   readonly coverage: Coverage.Coverage
   readonly neverSucceeded: ReadonlyArray<string>
+  /** The reads whose results were all empty, so that a leak in them would not show. */
+  readonly neverReturnedData: ReadonlyArray<string>
   /** The calls that have reached past the rules of their caller. */
   readonly exposures: ReadonlyArray<Exposure.Exposure>
 }
@@ -94,6 +96,7 @@ export const check = Effect.fnUntraced(function* (
   return {
     coverage: Coverage.withoutHints(coverage),
     neverSucceeded: Coverage.neverSucceeded(coverage),
+    neverReturnedData: Coverage.neverReturnedData(coverage),
     exposures: access.exposures
   }
 })

@@ -11,3 +11,9 @@ export const OnNativeWait = Context.Reference<((names: string) => void) | undefi
   "@distri/simulation/OnNativeWait",
   { defaultValue: () => undefined }
 )
+
+/** Called for each item that a check has analyzed. That work takes no simulated time, and is not the program's. */
+export const OnChecked = Context.Reference<(() => void) | undefined>(
+  "@distri/simulation/OnChecked",
+  { defaultValue: () => undefined }
+)

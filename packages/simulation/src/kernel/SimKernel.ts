@@ -101,6 +101,8 @@ export class SimKernel {
   internet: Internet | undefined = undefined
   /** See `OnAdvance`. */
   onAdvance: ((nowMs: number, eventCount: number) => void) | undefined = undefined
+  /** See `OnChecked`. */
+  onChecked: (() => void) | undefined = undefined
   readonly seed: number
   private readonly afterTurn: Array<() => void> = []
   private eventCountAtLastTurn = 0

@@ -17,7 +17,7 @@ import { watchGlobals } from "@distri/core/unstable/functions/queries/ImpureQuer
 import { loadLazyModules } from "@distri/core/unstable/lazyModule"
 import * as Effect from "effect/Effect"
 import { forgetThreads, threadReplacements } from "./native/threadCode.ts"
-import { OnAdvance, OnNativeWait } from "./OnAdvance.ts"
+import { OnAdvance, OnChecked, OnNativeWait } from "./OnAdvance.ts"
 import { clockReplacements } from "./platform/clocks.ts"
 import { cryptographyReplacements } from "./platform/cryptography.ts"
 import { fetchReplacement } from "./platform/fetch.ts"
@@ -126,6 +126,7 @@ const runTurns = async <A>(kernel: SimKernel, steps: Steps<A>, signal: AbortSign
 export const drive = <A>(kernel: SimKernel, steps: Steps<A>): Effect.Effect<A> =>
   Effect.withFiber((fiber) => {
     kernel.onAdvance = fiber.getRef(OnAdvance)
+    kernel.onChecked = fiber.getRef(OnChecked)
     kernel.onNativeWait = fiber.getRef(OnNativeWait)
     // `Effect.runSync` cannot wait for microtasks, so there a program that awaits a promise stalls.
     return fiber.cache.scheduler.executionMode === "sync"

@@ -15,6 +15,8 @@ export type OnFetch = (
   context: Context.Context<never> | undefined
 ) => void
 
+export type OnResponse = (response: Response, context: Context.Context<never> | undefined) => void
+
 /** The share of requests that are lost, and of responses. */
 const lossRatio = 0.05
 
@@ -26,6 +28,7 @@ export class Internet {
   /** Whether requests and responses get lost. */
   isFaulty = false
   onFetch: OnFetch | undefined
+  onResponse: OnResponse | undefined
   /** Runs `respond`, so that a request takes effect even if its sender crashes. */
   private readonly server: SimProcess
   private readonly respond: Respond | undefined
@@ -49,7 +52,8 @@ export class Internet {
     }
     const { signal } = request
     signal.throwIfAborted()
-    this.onFetch?.(request, args[1]?.body, callingContext())
+    const context = callingContext()
+    this.onFetch?.(request, args[1]?.body, context)
     const travel = (to: SimProcess, arrive: () => void) =>
       void to.kernel.setTimer(to, random.between(1, random.chance(0.05) ? 1_000 : 50), arrive)
     const isLost = () => random.chance(lossRatio) && this.isFaulty
@@ -61,6 +65,7 @@ export class Internet {
         if (isLost()) return fail(lost("request"))
         try {
           const response = await respond(request)
+          this.onResponse?.(response, context)
           if (isLost()) fail(lost("response"))
           else travel(caller, () => resolve(response))
         } catch (cause) {
