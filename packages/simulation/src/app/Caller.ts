@@ -16,6 +16,7 @@ import type { Random } from "../random/Random.ts"
 import { writes } from "./Calls.ts"
 import { withExamples } from "./examples.ts"
 import { fileTypes, withUploads } from "./files.ts"
+import { withPrivateFlags } from "./flags.ts"
 import * as Json from "./json.ts"
 import {
   isDay,
@@ -29,6 +30,7 @@ import {
 } from "./Memory.ts"
 import { Scene } from "./Scene.ts"
 import { type Call, leavesOf, type Path, withPart } from "./Script.ts"
+import { firstPage, fullSample, steered } from "./shapes.ts"
 import type { Tenant } from "./tenants.ts"
 
 const strangers = ["ada", "bob", "eve"]
@@ -92,13 +94,15 @@ export class Caller {
     const isOdd = !isPlain && random.chance(this.oddRatio)
     const sample =
       isPlain && writes(service) && random.chance(0.8)
-        ? this.fullSample(schema)
+        ? fullSample(schema, random)
         : Json.sample(schema, random.pick(isOdd ? [0, 8, 100] : [2, 4]), random.uint32())
     if (Option.isNone(sample)) return undefined
     const ratio = isPlain ? 1 : isOdd ? 0.5 : 0.9
+    const isSteered = memory.people.length > 0 && writes(service) && !isOdd
+    const filled = isSteered ? steered(schema, sample.value, random, isPlain) : sample.value
     const { exampleAt, shape } = withExamples(
       schema,
-      isPlain ? firstPage(schema, sample.value) : sample.value,
+      isPlain ? firstPage(schema, filled) : filled,
       random,
       ratio
     )
@@ -129,6 +133,19 @@ export class Caller {
     return call && withUploads(call, memory, random, isPlain)
   }
 
+  /** `model` as a call of the tenant's founder: with ids of that tenant, new texts, and private flags. */
+  imitate(service: Service.Any, model: Call, tenant: Tenant): Call | undefined {
+    const { payload: schema } = Parts.of(service)
+    const draft = { service, scene: this.sceneAbout([], tenant), knownRatio: 1, isPlain: true }
+    const shape = withPrivateFlags(this.memory.resolve(model.payload))
+    const payload = this.fill(schema, shape, (name, leaf) => {
+      if (this.memory.withId(leaf).length > 0) return this.fromScene(draft, name, leaf, false)
+      return this.invented.has(leaf) ? this.invent(name, leaf) : []
+    })
+    if (Json.countIssues(schema, this.memory.resolve(payload)) > 0) return undefined
+    return this.asPerson(service, { call: model.call, payload }, tenant.seats[0]!.person)
+  }
+
   /** Undefined unless the service takes such a user. */
   asPerson(service: Service.Any, call: Call, person: string): Call | undefined {
     const [schema, user] = [Service.optionsOf(service).user?.schema, { $user: person }]
@@ -150,12 +167,6 @@ export class Caller {
       const stored = isIdName(name) ? this.memory.withId(leaf) : this.memory.holdersOf(leaf)
       if (stored.some(({ steps }) => steps!.at(-1) === id)) free.add(name)
     }
-  }
-
-  /** Of a few, that with the most fields, so that a document gets its optional ones too, such as a file. */
-  private fullSample(schema: Schema.Top): Option.Option<unknown> {
-    const samples = Array.from({ length: 4 }, () => Json.sample(schema, 4, this.random.uint32()))
-    return samples.reduce((a, b) => (sizeOf(b) > sizeOf(a) ? b : a))
   }
 
   private fromScene(draft: Draft, name: string, leaf: unknown, hasExample: boolean): Candidates {
@@ -356,23 +367,9 @@ export class Caller {
 
 export const isIdName = (name: string): boolean => /(_id|Id|^id)s?$/.test(name)
 
-/** Without its cursor, if it may be left out. */
-const firstPage = (schema: Schema.Top, shape: unknown): unknown => {
-  if (Object(shape).cursor === undefined) return shape
-  const rest = Struct.omit(Object(shape), ["cursor"])
-  return Json.countIssues(schema, rest) <= Json.countIssues(schema, shape) ? rest : shape
-}
-
 /** Effect draws no text that passes the usual limits of a line, such as 255 characters. */
 const lengthened = (leaf: unknown) =>
   typeof leaf === "string" && leaf.length > 5 ? [leaf.padEnd(300, "x")] : []
 
 const hasUser = ({ call, values }: Source) =>
   call?.user !== undefined || values.some(({ value }) => strangers.includes(value as string))
-
-const sizeOf = (sample: Option.Option<unknown>) =>
-  new Set(
-    Option.toArray(sample)
-      .flatMap(leavesOf)
-      .map(([, path]) => nameOf(path))
-  ).size

@@ -21,6 +21,8 @@ export interface Source {
   readonly call?: Call
   /** Of a call: those of its values that are from its result. */
   readonly got?: ReadonlyArray<Value>
+  /** Of a call: whether its result was more than empty lists and zeros. */
+  readonly hasData?: boolean
   readonly collection?: string
   /** The ids of the steps during which a document was written. */
   readonly steps?: ReadonlyArray<number>
@@ -46,6 +48,7 @@ interface Entry {
 /** The step of the documents that exist before the first call. */
 export const setupId = 0
 const valuesMax = 60
+const sampleSize = 50
 
 export const nameOf = (path: Path): string => path.findLast((key) => typeof key === "string") ?? ""
 
@@ -124,7 +127,7 @@ export class Memory {
     return this.calls.concat(this.derive(this.listEverStored))
   }
 
-  /** Without the deleted ones. */
+  /** Without the deleted ones. With sign-ups, only the oldest and the youngest of a large collection (SIM79). */
   get documents(): ReadonlyArray<Source> {
     return this.derive(this.listDocuments)
   }
@@ -132,11 +135,20 @@ export class Memory {
   private readonly listEverStored = () =>
     [...this.collections.values()].flatMap((each) => Array.from(each.values(), (it) => it.source))
 
+  private readonly listByCollection = () =>
+    Array.from(this.collections.values(), (entries) =>
+      Array.from(entries.values(), ({ source }) => source).filter(({ isDeleted }) => !isDeleted)
+    )
+
   private readonly listDocuments = () =>
-    this.derive(this.listEverStored).filter(({ isDeleted }) => !isDeleted)
+    this.derive(this.listByCollection).flatMap((all) =>
+      this.people.length > 0 && all.length > 2 * sampleSize
+        ? [...all.slice(0, sampleSize), ...all.slice(-sampleSize)]
+        : all
+    )
 
   private readonly listGone = () => {
-    const stored = new Set(this.documents.flatMap(textsOf))
+    const stored = new Set(this.derive(this.listByCollection).flat().flatMap(textsOf))
     return new Set([...this.everStored.keys()].filter((text) => !stored.has(text)))
   }
 
@@ -175,7 +187,7 @@ export class Memory {
   }
 
   get documentCount(): number {
-    return this.documents.length
+    return this.derive(this.listByCollection).reduce((sum, { length }) => sum + length, 0)
   }
 
   /** The documents with this id, in any collection. */
@@ -234,7 +246,7 @@ export class Memory {
       valueAt(path, this.resolve(leaf), leaf as Value["written"])
     )
     const got = this.valuesOf(result, (path) => ({ $result: id, path }))
-    this.calls.push({ call, got, values: [...sent, ...got] })
+    this.calls.push({ call, got, hasData: Coverage.hasData(result), values: [...sent, ...got] })
   }
 
   /** Takes in up to `limit` documents of each collection of the application, and returns the changes but expiry. */
@@ -249,11 +261,12 @@ export class Memory {
       this.derived.clear()
       const entries = this.collections.get(collection) ?? new Map<string, Entry>()
       this.collections.set(collection, entries)
+      let born = bornIn(entries, step).length
       for (const [id, stored] of Iterable.take(Tree.entries(documents), limit)) {
         const known = entries.get(id)
         if (known?.stored.fingerprint === stored.fingerprint && !known.source.isDeleted) continue
         const by = known?.by ?? step
-        const nth = known?.nth ?? (by === setupId ? 0 : bornIn(entries, by).length)
+        const nth = known?.nth ?? (by === setupId ? 0 : born++)
         const entry = this.entryOf(collection, stored, [...(known?.source.steps ?? []), step], nth)
         entries.set(id, entry)
         const namesakes = this.entriesById.get(id)?.filter((each) => each !== known) ?? []

@@ -2,7 +2,7 @@
 import * as Parts from "@distri/core/rpc/codec/Parts"
 import { memoize } from "effect/Function"
 import * as Option from "effect/Option"
-import * as Schema from "effect/Schema"
+import type * as Schema from "effect/Schema"
 import type * as SchemaAST from "effect/SchemaAST"
 import type { Random } from "../random/Random.ts"
 import * as Json from "./json.ts"
@@ -14,18 +14,12 @@ interface Shaped {
   readonly exampleAt: (path: Path) => "whole" | "part" | undefined
 }
 
-const schemaOf = memoize((ast: SchemaAST.AST): Schema.Top => Schema.make(ast))
-
 /** As JSON, without those that do not fit. An annotation lands on the last check, which another may follow. */
 const examplesOf = memoize((ast: SchemaAST.AST): ReadonlyArray<unknown> =>
   [ast, ...(ast.checks ?? [])]
     .flatMap(({ annotations }) => annotations?.["examples"] ?? [])
-    .flatMap((example) => Option.toArray(Json.encode(schemaOf(ast), example)))
+    .flatMap((example) => Option.toArray(Json.encode(Json.schemaOf(ast), example)))
 )
-
-/** The JSON of a class or a transformation has the form of what it is encoded to. */
-const formOf = (ast: SchemaAST.AST): SchemaAST.AST =>
-  ast._tag === "Suspend" ? ast.thunk() : (ast.encoding?.at(-1)?.to ?? ast)
 
 const hasExamples = memoize((root: SchemaAST.AST): boolean => {
   const seen = new Set<SchemaAST.AST>()
@@ -33,8 +27,8 @@ const hasExamples = memoize((root: SchemaAST.AST): boolean => {
     // A recursive schema may make new nodes for ever.
     if (seen.has(ast) || seen.size > 1000) return ast
     seen.add(ast)
-    if (formOf(ast) === ast) Parts.mapChildren(ast, visit)
-    else visit(formOf(ast))
+    if (Json.formOf(ast) === ast) Parts.mapChildren(ast, visit)
+    else visit(Json.formOf(ast))
     return ast
   }
   visit(root)
@@ -55,9 +49,9 @@ export const withExamples = (
       places.push(path)
       return random.pick(examplesOf(ast))
     }
-    if (formOf(ast) !== ast) return visit(formOf(ast), json, path)
+    if (Json.formOf(ast) !== ast) return visit(Json.formOf(ast), json, path)
     if (ast._tag === "Union") {
-      const member = ast.types.find((each) => Json.countIssues(schemaOf(each), json) === 0)
+      const member = ast.types.find((each) => Json.countIssues(Json.schemaOf(each), json) === 0)
       return visit(member, json, path)
     }
     if (ast._tag === "Arrays" && Array.isArray(json)) {

@@ -18,6 +18,12 @@ export const encode = (schema: Schema.Top, value: unknown): Option.Option<unknow
 export const decode = (schema: Schema.Top, json: unknown): Option.Option<unknown> =>
   Result.getSuccess(jsonText(schema).decode(JSON.stringify(json ?? null)))
 
+export const schemaOf = memoize((ast: SchemaAST.AST): Schema.Top => Schema.make(ast))
+
+/** The JSON of a class or a transformation has the form of what it is encoded to. */
+export const formOf = (ast: SchemaAST.AST): SchemaAST.AST =>
+  ast._tag === "Suspend" ? ast.thunk() : (ast.encoding?.at(-1)?.to ?? ast)
+
 const codecOf = memoize(
   (schema: Schema.Top) => Schema.toCodecJson(schema) as unknown as Schema.Codec<unknown, unknown>
 )

@@ -162,6 +162,6 @@ export const isSweep = (before: number, after: number): boolean =>
 
 /** Whether most other documents name this one. */
 export const isHub = (memory: Memory, document: Source): boolean =>
-  beside(memory, [document]).length > Math.max(3, memory.documentCount / 2)
+  beside(memory, [document]).length > Math.max(3, memory.documents.length / 2)
 
 const rankOf = ({ role }: Seat) => Number(role !== "owner")
