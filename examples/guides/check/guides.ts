@@ -169,9 +169,7 @@ export const guides: Readonly<Record<string, Guide>> = {
     app: Rules.app,
     exposures: {
       Solved: { shows: ["tickets.(totals)"] },
-      Status: { shows: ["tickets.isOpen"] },
-      // A false report: the check attributes the write of a member's job to a stranger's job that matched nothing.
-      RequestClosing: { changes: ["tickets.isOpen"] }
+      Status: { shows: ["tickets.isOpen"] }
     },
     signUp: ({ name }) =>
       Effect.as(store(Rules.Sessions, { _id: name, until }), { id: name, sessionId: name }),

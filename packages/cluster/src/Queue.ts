@@ -219,7 +219,9 @@ const pausesOf = (name: string, policy: Policy.Policy) => {
     isPaused: (...args: Array<unknown>) => Pauses.isPaused(name, ofQueue("isPaused", args)),
     pauseGroup: setter("pauseGroup", ofGroup, true),
     resumeGroup: setter("resumeGroup", ofGroup, false),
-    isGroupPaused: (group: unknown) => Pauses.isPaused(name, ofGroup("isGroupPaused", [group]))
+    isGroupPaused: witnessed("db", `${name}.isGroupPaused`, (group: unknown) =>
+      Pauses.isPaused(name, ofGroup("isGroupPaused", [group]))
+    )
   }
 }
 

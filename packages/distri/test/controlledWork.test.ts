@@ -29,6 +29,7 @@ class Unschedule extends Mutation.make("Unschedule", ofOrg) {}
 class PauseSchedule extends Mutation.make("PauseSchedule", ofOrg) {}
 class PauseMissing extends Mutation.make("PauseMissing", ofOrg) {}
 class List extends Query.make("List", { ...ofOrg, success: Schema.Int }) {}
+class IsPaused extends Query.make("IsPaused", { ...ofOrg, success: Schema.Boolean }) {}
 class PauseAll extends Mutation.make("PauseAll", ofOrg) {}
 class Refused extends Mutation.make("Refused", { ...ofOrg, error: Text }) {}
 class Approve extends Service.make("Approve", ofOrg) {}
@@ -62,6 +63,7 @@ const app = App.make({
     PauseSchedule,
     PauseMissing,
     List,
+    IsPaused,
     PauseGroup,
     PauseAll,
     Refused,
@@ -96,6 +98,7 @@ const app = App.make({
       Effect.map(Reports.listSchedules({ group: orgId }), (all) => all.length)
     ),
     PauseGroup.toLayer(({ orgId }) => Effect.asVoid(Reports.pauseGroup(orgId))),
+    IsPaused.toLayer(({ orgId }) => Reports.isGroupPaused(orgId)),
     PauseAll.toLayer(() => Effect.asVoid(Reports.pause())),
     Refused.toLayer(({ orgId }) => Effect.andThen(Reports.withdraw(orgId), Effect.fail("no"))),
     Approve.toLayer((payload) =>
@@ -127,6 +130,7 @@ it.live.each([
   ["PauseSchedule", [], ["PauseSchedule controls reports"]],
   ["PauseMissing", [], ["PauseMissing controls reports"]],
   ["List", [], ["List controls reports"]],
+  ["IsPaused", [], ["IsPaused controls reports"]],
   ["PauseGroup", [], ["PauseGroup controls reports"]],
   ["PauseAll", ["PauseAll controls reports"], ["PauseAll controls reports"]],
   ["Refused", [], []],

@@ -8,6 +8,7 @@ import {
   Files,
   Mutation,
   Query,
+  Service,
   StoredFile,
   Upload,
   User
@@ -28,11 +29,12 @@ class Orgs extends Collection.make("orgs", {
 class Seats extends Collection.make("seats", {
   document: Struct({ _id: Text, orgId: Text, userId: Text, role: Text })
 }) {}
-const document = Struct({ _id: Text, orgId: Text, text: Text })
+const isDraft = Schema.optionalKey(Schema.Boolean)
+const document = Struct({ _id: Text, orgId: Text, text: Text, isDraft })
 class Notes extends Collection.make("notes", { document }) {}
 class Digests extends Collection.make("digests", { document }) {}
 
-const Input = Struct({ orgId: Text, text: Text })
+const Input = Struct({ orgId: Text, text: Text, isDraft })
 type Input = typeof Input.Type
 const Texts = Schema.Array(Text)
 
@@ -47,6 +49,17 @@ class Shared extends Query.make("Shared", {
   payload: Struct({ token: Text }),
   success: Texts
 }) {}
+class SharedNote extends Query.make("SharedNote", {
+  user: Me.optional,
+  payload: Struct({ token: Text, noteId: Text }),
+  success: Texts
+}) {}
+class Recent extends Service.make("Recent", {
+  user: Me,
+  payload: Struct({ text: Schema.optionalKey(Text) }),
+  success: Texts,
+  repeat: "read"
+}) {}
 class Feed extends Query.make("Feed", { user: Me.optional, success: Texts }) {}
 class Report extends Mutation.make("Report", { user: Me }) {}
 class Imports extends Queue.make("imports", Struct({ orgId: Text, file: StoredFile })) {}
@@ -56,7 +69,7 @@ const Task = Struct({ ...Input.fields, name: Text })
 class Jobs extends Queue.make("jobs", Task) {}
 const Run = Workflow.make("Run", { payload: Task.fields, idempotencyKey: ({ name }) => name })
 
-const textsOf = (filter: { orgId?: string }) =>
+const textsOf = (filter: { _id?: string; orgId?: string }) =>
   Effect.map(asSystem(db(Notes).find({ filter })), (notes) => notes.map(({ text }) => text))
 
 /** As the client of a model does, it awaits something first. */
@@ -129,7 +142,7 @@ const makeApp = (nightly?: string) => {
   )
   return App.make({
     name: "notes",
-    api: [Write, Send, Import, Shared, Feed, Report, ...services],
+    api: [Write, Send, Import, Shared, SharedNote, Recent, Feed, Report, ...services],
     internal: [Fill],
     collections: [Orgs, Seats, Notes, Digests],
     handlers: [
@@ -144,6 +157,8 @@ const makeApp = (nightly?: string) => {
       Send.toLayer(() => Effect.succeed(true)),
       Import.toLayer((job) => Effect.asVoid(Imports.offer(job))),
       Shared.toLayer(() => textsOf({ orgId: "b" })),
+      SharedNote.toLayer(({ noteId }) => textsOf({ _id: noteId })),
+      Recent.toLayer(() => Effect.succeed([...cache])),
       Feed.toLayer(() => textsOf({})),
       Report.toLayer(() => Effect.asVoid(Jobs.offer({ name: "Prompt", orgId: "", text: "" }))),
       fill,
@@ -182,7 +197,8 @@ const check = Effect.fnUntraced(function* (
     coverage,
     exposed = [],
     finding,
-    unmade
+    unmade,
+    warnings
   } = yield* checkSeed(
     makeApp(nightly) as never,
     {
@@ -194,7 +210,11 @@ const check = Effect.fnUntraced(function* (
   )
   assert.isUndefined(finding?.detail ?? unmade)
   for (const each of calls) assert.hasAllKeys(coverage[Object(each).call], ["succeeded"])
-  return { found: exposed.map(({ subject }) => subject), text: describe(access!).join("\n") }
+  return {
+    found: exposed.map(({ subject }) => subject),
+    text: describe(access!).join("\n"),
+    warnings
+  }
 })
 
 long(it.live)(
@@ -212,7 +232,7 @@ long(it.live)(
       assert.sameMembers(found, [...expected, "Misfile mixes digests"])
       assert.include(
         text,
-        `e.g. ada calls Prompt({"orgId":"a","text":"text9"}): "text2" from notes.text of another tenant is in a request to model.test`
+        `e.g. ada calls Prompt({"orgId":"a","text":"text9"}), through the handler of the queue jobs: "text2" from notes.text of another tenant is in a request to model.test`
       )
       assert.include(
         text,
@@ -260,6 +280,40 @@ long(
   ] as const)
 )("[SIM71] %s is no mix", ([, calls]) =>
   Effect.map(check(calls, {}, "Own"), ({ found }) => assert.deepStrictEqual(found, []))
+)
+
+long(it.live)("[SIM71] a token opens no other tenant, even with the id of its document", () =>
+  Effect.gen(function* () {
+    const noteId = { $stored: "notes", by: 2, path: ["_id"] }
+    const foundWith = (token: string) =>
+      check([...notes, { call: "SharedNote", payload: { token, noteId } }], {
+        SharedNote: { shows: ["notes"] }
+      })
+    assert.deepStrictEqual((yield* foundWith("link-b-7")).found, [])
+    assert.deepStrictEqual((yield* foundWith("link-a-7")).found, ["SharedNote mixes notes"])
+  })
+)
+
+long(it.live)("[SIM81] a plain handler's cache shows documents that the call has not read", () =>
+  Effect.gen(function* () {
+    assert.deepStrictEqual((yield* check([...notes, by("cleo", "Recent", {})])).found, [])
+    const { found } = yield* check([...notes, by("ada", "Recent", {})])
+    assert.deepStrictEqual(found, ["Recent shows notes.text"])
+    const asked = [by("ada", "Recent", { text: "text2" }), by("ada", "Recent", {})]
+    assert.deepStrictEqual((yield* check([...notes, ...asked])).found, [], "her own earlier words")
+  })
+)
+
+long(it.live)("[SIM84] a draft is not public, although a feed publishes its field", () =>
+  Effect.gen(function* () {
+    const draft = by("bob", "Write", { orgId: "b", text: "text3", isDraft: true })
+    const { found, warnings } = yield* check([...notes, draft, { call: "Feed" }, byAda("Prompt")])
+    assert.deepStrictEqual(found, ["Prompt mixes notes"])
+    assert.match(
+      Object.values(warnings!).join(),
+      /Feed shows notes.text of a document with isDraft: true/
+    )
+  })
 )
 
 long(it.live)("[SIM58] the table of rules has the users who call without signing up", () =>

@@ -147,7 +147,9 @@ class Run extends Director {
       memory: this.memory,
       node: () => this.world.nodes[0]!,
       host: () => latestHost(this.world),
-      steps: () => this.steps.length
+      steps: () => this.steps.length,
+      warn: this.warn,
+      onChecked: () => this.world.kernel.onChecked?.()
     })
   }
 

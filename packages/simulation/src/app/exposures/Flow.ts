@@ -15,8 +15,12 @@ export interface Flow {
   readonly given: ReadonlyArray<Leaf>
   /** The database when the first of its ancestors began. */
   readonly state: State
-  /** Shared with its parent. */
+  /** Without those of its ancestors; see `usesOf`. */
   readonly uses: Array<Use>
+  /** Where its payload was passed on, such as "the payload of mails.offer". */
+  readonly place?: string
+  /** Of a job or a consumer: what runs it, such as "the handler of the queue mails". */
+  readonly work?: string
   /** A workflow and its work are not held to the rules of the caller, so their uses stay out of the trace. */
   readonly isInWorkflow?: boolean
 }
@@ -31,6 +35,14 @@ export interface Output {
   readonly state: State
   readonly written?: Located
 }
+
+/** The flow and its ancestors, the oldest first. */
+export const lineageOf = (flow: Flow): ReadonlyArray<Flow> =>
+  flow.parent ? [...lineageOf(flow.parent), flow] : [flow]
+
+/** All calls of `db` whose results may have reached the flow. */
+export const usesOf = (flow: Flow): ReadonlyArray<Use> =>
+  lineageOf(flow).flatMap(({ uses }) => uses)
 
 export const callerOf = ({ request: { service, user } }: Trace): Caller => ({
   kind: Service.optionsOf(service).user?.key,

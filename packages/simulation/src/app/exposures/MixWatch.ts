@@ -2,7 +2,8 @@
 import type { Caller } from "@distri/core/unstable/functions/node/Inspection"
 import type { State } from "@distri/store/state/State"
 import * as Effect from "effect/Effect"
-import { leavesOf, type Links } from "./documents.ts"
+import { privateFlagOf } from "../flags.ts"
+import { leavesOf, type Links, type Located } from "./documents.ts"
 import { type Accepted, accepts } from "./Exposure.ts"
 import { callerOf, type Flow, type Output } from "./Flow.ts"
 import type { Breach } from "./judge.ts"
@@ -15,7 +16,7 @@ import { brief, leafWith } from "./texts.ts"
 export interface Leak extends Breach {
   /** What has gone where. */
   readonly how: string
-  /** The fields that have the value, such as `posts.title`. */
+  /** The fields that have the value in a document that may be public, such as `posts.title`. */
   readonly sources: ReadonlyArray<string>
 }
 
@@ -24,6 +25,7 @@ interface Parts {
   readonly linksAt: (state: State) => Links
   readonly rightsAt: (state: State, caller: Caller) => Rights
   readonly callers: () => ReadonlyArray<Caller>
+  readonly warn: (subject: string, text: string) => void
 }
 
 export class MixWatch {
@@ -38,9 +40,14 @@ export class MixWatch {
 
   /** Takes in an accepted `shows`. A field that outsiders get without a token is public. */
   noteShown(flow: Flow, { document, target }: Breach, audience: string): void {
-    if (this.published.has(target)) return
+    const flag = privateFlagOf(document)
+    if (this.published.has(target) && flag === undefined) return
     const links = this.parts.linksAt(flow.state)
-    if (links.isForeign(audience, document) && !hasToken(flow, links)) this.published.add(target)
+    if (!links.isForeign(audience, document) || hasToken(flow, links)) return
+    this.published.add(target)
+    if (flag === undefined) return
+    const text = `${flow.name} shows ${target} of a document with ${flag} to ${audience}. The exposure is accepted, but is a filter missing?`
+    this.parts.warn(`the private documents of ${flow.name}`, text)
   }
 
   /** Only the end of a run can tell. */
@@ -70,13 +77,20 @@ export class MixWatch {
         for (const holder of holders) isReadable ||= yield* each.allow("read", holder)
       if (isReadable) continue
       const { collection, document } = holders[0]!
-      const sources = (direction === "in" ? holders : moments.at.all).flatMap((each) => {
-        const leaf = leafWith(leavesOf(each.document), value)
-        return leaf ? [`${each.collection}.${leaf.field}`] : []
-      })
+      const fieldsIn = (all: ReadonlyArray<Located>) =>
+        all.flatMap((each) => {
+          const leaf = leafWith(leavesOf(each.document), value)
+          return leaf ? [`${each.collection}.${leaf.field}`] : []
+        })
+      // A public page does not publish the same field of a private document.
+      const sources = fieldsIn(
+        (direction === "in" ? holders : moments.at.all).filter(
+          (each) => !privateFlagOf(each.document)
+        )
+      )
       const how =
         direction === "in"
-          ? `${brief(value)} from ${sources[0]} of another tenant is in ${place}`
+          ? `${brief(value)} from ${fieldsIn(holders)[0]} of another tenant is in ${place}`
           : `${brief(value)} is written to ${collection} of another tenant`
       const isMeant =
         this.isPublic(sources) || accepts(this.parts.accepted, flow.name, "mixes", collection)

@@ -6,22 +6,25 @@
  */
 import type * as Collection from "@distri/core/database/collection/Collection"
 import type { FunctionHost } from "@distri/core/database/node/FunctionHost"
+import { DbWrite } from "@distri/core/functions/DbWrite"
 import type { Intermediary } from "@distri/core/unstable/functions/node/Inspection"
-import { Acting, CurrentPlace } from "@distri/core/rpc/Actor"
+import { Acting, type Actor, CurrentPlace } from "@distri/core/rpc/Actor"
 import * as Service from "@distri/core/rpc/Service"
 import type { State } from "@distri/store/state/State"
 import { copy } from "@distri/store/value/Copy"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
+import * as Equal from "effect/Equal"
 import { WorkflowInstance } from "effect/workflow/WorkflowEngine"
 import type { OnFetch } from "../../kernel/platform/fetch.ts"
 import type { Request } from "../Calls.ts"
 import { type Control, controlOf, schedulesRead } from "./controls.ts"
-import { type Leaf, leavesIn } from "./documents.ts"
-import { type Flow, isCronJob, type Output } from "./Flow.ts"
+import { type Leaf, leavesIn, type Links } from "./documents.ts"
+import { callerOf, type Flow, isCronJob, lineageOf, type Output } from "./Flow.ts"
 import { readRequest } from "./requests.ts"
 import { recordedBy } from "./Rights.ts"
-import { destinationsOf } from "./uses.ts"
+import { Alteration, type Dependence, findDependence, vectorsIn } from "./scores.ts"
+import { destinationsOf, isWrite } from "./uses.ts"
 
 /** One successful call of a method of `db`. */
 export interface Use {
@@ -38,6 +41,7 @@ export interface Use {
   readonly isLate: boolean
   /** The database when it ran. */
   readonly state: State
+  readonly flow: Flow
 }
 
 export interface Trace {
@@ -45,12 +49,17 @@ export interface Trace {
   readonly before: State
   /** Set when the call has ended. */
   after?: State
+  /** Those until the call has ended, also of its jobs. */
   readonly uses: Array<Use>
   /** The values in the jobs that it has offered, and in the events that it has published. */
   readonly passedOn: Array<Leaf>
   /** The background work that it has controlled. The reader removes what it has judged. */
   readonly controls: Array<Control>
+  /** What its queries have computed from the vectors of other people. */
+  readonly dependences: Array<Dependence>
 }
+
+type Run = ReturnType<Intermediary>
 
 const Origin = Context.Reference<Flow | undefined>("@distri/simulation/app/Origin", {
   defaultValue: () => undefined
@@ -61,7 +70,9 @@ export class Tracer {
   current: Flow | undefined
   /** The reader removes those that it has judged. */
   readonly outputs = new Set<Output>()
-  /** Those whose `uses` have grown. The reader empties it. */
+  /** The writes of traced calls, and all uses of their jobs. The reader removes those that it has judged. */
+  readonly unjudged = new Set<Use>()
+  /** Those whose `controls` have grown. The reader empties it. */
   readonly grown = new Set<Trace>()
   /** By the id of a job, or the JSON of an event. Null if two calls have published that event. */
   private readonly origins = new Map<string, Flow | null>()
@@ -70,9 +81,11 @@ export class Tracer {
   /** Also those that no traced call has started. */
   private readonly allRuns = new Map<unknown, Control>()
   private readonly host: () => FunctionHost | undefined
+  private readonly linksAt: (state: State) => Links
 
-  constructor(host: Tracer["host"]) {
+  constructor(host: Tracer["host"], linksAt: Tracer["linksAt"]) {
     this.host = host
+    this.linksAt = linksAt
   }
 
   /** Whether a traced call has offered a job or published an event. */
@@ -85,13 +98,19 @@ export class Tracer {
     return {
       handler: (name, handler, args) => {
         const flow = this.originOf(name, args[0])
+        const given = flow?.trace && copy(args)
         const running = inner.handler(name, handler, args)
         const [, collection] = /^the trigger ".*" of "(.*)"$/s.exec(name) ?? []
         if (collection) return Effect.andThen(this.recordChange(collection, args[0]), running)
-        return flow ? Effect.provideService(running, Origin, flow) : running
+        if (flow === undefined) return running
+        const traced = Effect.provideService(running, Origin, flow)
+        const rerun = Effect.suspend(() => handler(...copy(given!)))
+        return flow === this.current ? this.noteDependence(flow, traced, rerun) : traced
       },
       db: (name, method, args) =>
         Effect.withFiber((fiber) => {
+          const alter = fiber.getRef(Alteration)
+          if (alter) return Effect.map(method(...args), (result) => (alter(result), result))
           const flow = this.flowIn(fiber.context)
           if (name === "WorkflowEngine.execute") {
             const [{ _tag }, { executionId, payload }] = args as [any, any]
@@ -106,7 +125,7 @@ export class Tracer {
           if (name.startsWith("WorkflowEngine."))
             return this.noteControl(flow, name, args, method(...args))
           if (flow === undefined) return inner.db(name, method, args)
-          const isRuled = fiber.getRef(Acting)?._tag === "Resolved"
+          const isRuled = actsAsCaller(fiber.getRef(Acting), flow)
           const isLate = fiber.getRef(CurrentPlace)?.isBackground === true
           const given = copy(args)
           const call = inner.db(name, method, args)
@@ -129,6 +148,25 @@ export class Tracer {
   emit(output: Omit<Output, "state">): void {
     const state = this.host()?.current()
     if (state) this.outputs.add({ ...output, state })
+  }
+
+  private noteDependence(flow: Flow, running: Run, rerun: Run): Run {
+    const { dependences, request } = flow.trace!
+    return Effect.withFiber(({ context }) => {
+      // Only a query can be repeated.
+      if (Context.getOrUndefined(context, DbWrite) || Context.get(context, Alteration))
+        return running
+      const earlier = flow.uses.length
+      return Effect.tap(running, (result) => {
+        const uses = flow.uses.slice(earlier)
+        const vectors = vectorsIn(uses).filter(({ document }) =>
+          this.linksAt(flow.state).isOutsider(request.user, document)
+        )
+        return Effect.map(findDependence(vectors, { result, uses }, rerun), (found) => {
+          if (found) dependences.push(found)
+        })
+      })
+    })
   }
 
   /** A trigger gets a document that the caller may have no right to read, as in a cascade. */
@@ -172,7 +210,11 @@ export class Tracer {
   }
 
   private originOf(name: string, payload: unknown) {
-    if (/^the (handler of the queue|consumer) /.test(name)) return this.origins.get(keyOf(payload))
+    if (/^the (handler of the queue|consumer) /.test(name)) {
+      // The occurrences of a schedule have one origin, but see nothing of each other.
+      const origin = this.origins.get(keyOf(payload))
+      return origin && { ...origin, work: name, uses: [] }
+    }
     const { current } = this
     if (current === undefined) return undefined
     const { service, payload: sent } = current.trace!.request
@@ -189,7 +231,9 @@ export class Tracer {
   private passOn(flow: Flow, place: string, payload: unknown): Flow {
     const given = leavesIn(payload)
     this.emit({ flow, kind: "payload", place, leaves: given })
-    return { ...flow, parent: flow, given }
+    // A job that offers its own successor would lengthen the lineage for ever.
+    const parent = lineageOf(flow).find((each) => each.place === place) ?? flow
+    return { ...flow, parent, place, given, uses: [] }
   }
 
   private recordStart(
@@ -209,21 +253,20 @@ export class Tracer {
     call: Pick<Use, "args" | "isLate" | "isRuled" | "result">
   ) {
     const trace = flow.isInWorkflow ? undefined : flow.trace
+    const passedOn = trace?.after ? undefined : trace?.passedOn
     if (name.endsWith(".schedule")) {
       const work = this.passOn(flow, `the payload of ${name}`, call.args[1])
-      trace?.passedOn.push(...work.given)
+      passedOn?.push(...work.given)
       return void this.origins.set(keyOf(call.args[0]), work)
     }
     if (/\.(offer|publish)$/.test(name)) {
       const work = this.passOn(flow, `the payload of ${name}`, call.args[0])
-      trace?.passedOn.push(...work.given)
+      passedOn?.push(...work.given)
       if (name.endsWith(".offer")) return void this.origins.set(keyOf(call.result), work)
       const key = keyOf(call.args[0])
       const known = this.origins.get(key)
-      return void this.origins.set(
-        key,
-        known === undefined || known?.uses === flow.uses ? work : null
-      )
+      const isOfOneCall = known && lineageOf(known)[0] === lineageOf(flow)[0]
+      return void this.origins.set(key, known === undefined || isOfOneCall ? work : null)
     }
     const [, collection, method = ""] = /^db\((.*)\)\.(\w+)$/s.exec(name) ?? []
     const host = this.host()
@@ -232,16 +275,23 @@ export class Tracer {
     const isRuled =
       call.isRuled && host.gate.options.ruled.has(collection) && !recordedBy(host, collection)
     const got = isRuled ? [] : leavesIn(call.result)
-    const use = { ...call, collection, method, state: host.current(), got, isRuled }
+    const use = { ...call, collection, method, state: host.current(), got, isRuled, flow }
     flow.uses.push(use)
     for (const [document, values] of destinationsOf(use.state, collection, method, call.args)) {
       const [place, written] = [`a document of ${collection}`, { collection, document }]
       this.emit({ flow, kind: "write", place, leaves: leavesIn(values), written })
     }
     if (trace === undefined) return
-    trace.uses.push(use)
-    this.grown.add(trace)
+    if (trace.after === undefined) trace.uses.push(use)
+    if (use.isLate || isWrite(use)) this.unjudged.add(use)
   }
+}
+
+/** Background work may name the caller with `Me.as`, which puts the same rules in force. */
+const actsAsCaller = (actor: Actor | undefined, { trace }: Flow): boolean => {
+  if (actor?._tag !== "Named" || trace === undefined) return actor?._tag === "Resolved"
+  const { kind, user } = callerOf(trace)
+  return actor.kind === kind && Equal.equals(actor.user, user)
 }
 
 export const isPlain = (service: Service.Any): boolean =>

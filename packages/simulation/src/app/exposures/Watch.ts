@@ -12,14 +12,15 @@ import * as Json from "../json.ts"
 import type { Memory } from "../Memory.ts"
 import { show } from "../Violation.ts"
 import { findControlled } from "./controls.ts"
-import { allOf, leavesIn, Links, seatsIn } from "./documents.ts"
+import { allOf, type Leaf, leavesIn, Links, seatsIn } from "./documents.ts"
 import * as Exposure from "./Exposure.ts"
-import { callerOf, type Flow } from "./Flow.ts"
+import { callerOf, type Flow, usesOf } from "./Flow.ts"
 import {
   type Breach,
   type Case,
   findAdmitted,
   findBorrowed,
+  findComputed,
   findShown,
   findTrusted,
   findWritten,
@@ -28,6 +29,7 @@ import {
 import { MixWatch } from "./MixWatch.ts"
 import { recordedBy, Rights } from "./Rights.ts"
 import { brief } from "./texts.ts"
+import { findUnread } from "./unread.ts"
 import { isPlain, type Trace, Tracer, type Use } from "./Trace.ts"
 
 /** The first call of a run with an exposure that is not accepted. */
@@ -52,6 +54,9 @@ interface Parts {
   /** That of the node which has applied the most. Undefined while none runs. */
   readonly host: () => FunctionHost | undefined
   readonly steps: () => number
+  readonly warn: (subject: string, text: string) => void
+  /** Shows that the analysis makes progress, although simulated time stands still. */
+  readonly onChecked: () => void
 }
 
 /** A job's write that has not shown by then was not committed. */
@@ -61,7 +66,7 @@ const linksMax = 16
 export class Watch {
   readonly tracer: Tracer
   private readonly parts: Parts
-  private readonly judged = new WeakSet<Use>()
+  private readonly rights = new WeakMap<Trace, Map<State, Rights>>()
   private readonly mixes: MixWatch
   /** Those of the latest few states. */
   private readonly links = new Map<State, Links>()
@@ -69,14 +74,17 @@ export class Watch {
   private readonly noted = new Map<string, Noted>()
   private readonly pastCallers = new Map<string, Caller>()
   private readonly grants = new Map<string, Exposure.Grant>()
+  /** By user: the values that they have sent to plain handlers. */
+  private readonly sent = new Map<string | undefined, Array<Leaf>>()
   private readonly roles = new Set<unknown>()
   private readonly userIds = new Set<string>()
 
   constructor(parts: Parts) {
     this.parts = parts
-    this.tracer = new Tracer(parts.host)
+    this.tracer = new Tracer(parts.host, (state) => this.linksAt(state))
     this.mixes = new MixWatch({
       accepted: parts.accepted,
+      warn: parts.warn,
       linksAt: (state) => this.linksAt(state),
       rightsAt: (state, caller) => this.rightsAt(state, caller),
       callers: () => [...this.callers(), ...this.otherCallers()]
@@ -117,7 +125,8 @@ export class Watch {
         !services!.has(request.service._tag) ||
         (exposed?.has(request.service._tag) ?? true)
       if (!hasCaller || (ruled.size === 0 && !isClosed)) return yield* calling
-      const trace: Trace = { request, before: host.current(), uses: [], passedOn: [], controls: [] }
+      const lists = { uses: [], passedOn: [], controls: [], dependences: [] }
+      const trace: Trace = { request, before: host.current(), ...lists }
       const flow = (this.tracer.current = this.begin(trace))
       const answer = yield* calling
       this.tracer.current = undefined
@@ -127,8 +136,11 @@ export class Watch {
       if (!isDone) this.forgetWrites(flow)
       const of = this.caseOf(trace)
       const seen = leavesIn(isDone ? valueOf() : answer?.error)
-      const shown = yield* findShown(of, seen)
-      this.noteAll(of, shown, answer)
+      const cached = isPlain(request.service)
+        ? findUnread(of, seen, this.mixes.marks, this.sent.get(request.user?.id)!)
+        : []
+      const shown = [...(yield* findShown(of, seen, cached)), ...(yield* findComputed(of, seen))]
+      this.noteAll(of, shown, { answer })
       const meant = shown.filter(({ target }) =>
         Exposure.accepts(this.parts.accepted, flow.name, "shows", target)
       )
@@ -138,7 +150,7 @@ export class Watch {
       if (meant.length === shown.length)
         this.tracer.emit({ flow, kind: "answer", place: "the answer", leaves: seen })
       if (isDone) this.noteAll(of, yield* findAdmitted(of))
-      if (isDone) this.noteAll(of, yield* findBorrowed(of, seen), answer)
+      if (isDone) this.noteAll(of, yield* findBorrowed(of, seen), { answer })
       yield* this.judgeWrites
       return answer
     }
@@ -152,12 +164,14 @@ export class Watch {
     if (user) this.pastCallers.set(JSON.stringify([caller.kind, user.id]), caller)
     const given = leavesIn(payload)
     this.mixes.marks.learn(given)
+    if (!this.sent.has(user?.id)) this.sent.set(user?.id, [])
+    if (isPlain(service)) this.sent.get(user?.id)!.push(...given)
     return { name: service._tag, trace, given, state: trace.before, uses: [] }
   }
 
   private forgetWrites(flow: Flow): void {
-    const { outputs } = this.tracer
-    for (const use of flow.uses) this.judged.add(use)
+    const { outputs, unjudged } = this.tracer
+    for (const use of flow.uses) unjudged.delete(use)
     // A plain handler's signal or cancellation takes effect at once.
     if (!isPlain(flow.trace!.request.service)) flow.trace!.controls.length = 0
     for (const each of outputs)
@@ -166,42 +180,45 @@ export class Watch {
 
   /** Judges what calls, and the work that they have started, have written or taken on trust since the last time. */
   readonly judgeWrites = Effect.gen({ self: this }, function* () {
-    const { grown } = this.tracer
-    const traces = [...grown].filter(({ after }) => after !== undefined)
-    for (const trace of traces) {
+    const { grown, unjudged } = this.tracer
+    for (const trace of [...grown].filter(({ after }) => after !== undefined)) {
       grown.delete(trace)
       for (const control of trace.controls.splice(0))
         this.noteAll(this.caseOf(trace), yield* findControlled(this.caseOf(trace), control))
-      const due = trace.uses.filter((use) => (isWrite(use) || use.isLate) && !this.judged.has(use))
-      // A write under the caller's rules can only copy what some other use has read.
-      if (due.length === 0 || trace.uses.every(({ isRuled }) => isRuled)) continue
-      const of = this.caseOf(trace)
-      for (const use of due) {
-        if (!isWrite(use)) {
-          this.noteAll(of, use.isRuled ? [] : yield* findTrusted(of, use))
-          this.judged.add(use)
-          continue
-        }
-        const now = this.parts.host()!.current()
-        const breaches = yield* findWritten(of, use, now)
-        if (breaches) this.noteAll(of, breaches)
-        // The commit of a call has ended with the call.
-        const mayCommit = use.isLate && now.time - use.state.time < commitMaxMs
-        if (breaches === undefined && mayCommit) grown.add(trace)
-        else this.judged.add(use)
-      }
+    }
+    for (const use of [...unjudged].filter(({ flow }) => flow.trace!.after !== undefined)) {
+      this.parts.onChecked()
+      if (yield* this.judgeUse(use)) unjudged.delete(use)
     }
     for (const output of this.tracer.outputs) {
-      const { name, parent, trace, uses } = output.flow
+      const { name, parent, trace, uses, work } = output.flow
       this.tracer.outputs.delete(output)
+      this.parts.onChecked()
       const isFunction = trace && !parent && !isPlain(trace.request.service)
       if (isFunction && uses.every(({ isRuled }) => isRuled)) continue
       if (seatsIn(output.state).length === 0) continue
       for (const leak of yield* this.mixes.judge(output)) {
-        const example = `${trace ? describeCall(trace) : name}: ${leak.how}`
+        const example = `${trace ? describeCall(trace) : name}${work ? `, through ${work}` : ""}: ${leak.how}`
         this.note(name, leak, "another tenant", `as in ${example}`, example, leak.sources)
       }
     }
+  })
+
+  /** Returns false for a write that may yet be committed. */
+  private readonly judgeUse = Effect.fnUntraced({ self: this }, function* (this: Watch, use: Use) {
+    const trace = use.flow.trace!
+    const of = this.caseOf(trace, [...new Set([...trace.uses, ...usesOf(use.flow)])])
+    // A write under the caller's rules can only copy what some other use has read.
+    if (of.uses.every(({ isRuled }) => isRuled)) return true
+    if (!isWrite(use)) {
+      this.noteAll(of, use.isRuled ? [] : yield* findTrusted(of, use), { flow: use.flow })
+      return true
+    }
+    const now = this.parts.host()!.current()
+    const breaches = yield* findWritten(of, use, now)
+    if (breaches) this.noteAll(of, breaches, { flow: use.flow })
+    // The commit of a call has ended with the call.
+    return breaches !== undefined || !use.isLate || now.time - use.state.time >= commitMaxMs
   })
 
   /** Asks the rules about each user who has signed up or called, and each document. */
@@ -217,6 +234,7 @@ export class Watch {
       const rights = new Rights(host, state, caller, links)
       for (const located of documents)
         for (const use of ["read", "write"] as const) {
+          this.parts.onChecked()
           const may = yield* rights.allowItself(use, located)
           const audience = may
             ? links.audienceOf(caller.user as never, located.document)
@@ -279,14 +297,16 @@ export class Watch {
   }
 
   /** Most calls keep within the rules, and need no rights. */
-  private caseOf(trace: Trace): Case {
-    const made = new Map<State, Rights>()
+  private caseOf(trace: Trace, uses: Case["uses"] = trace.uses): Case {
+    const made = this.rights.get(trace) ?? new Map<State, Rights>()
+    this.rights.set(trace, made)
     const rightsAt = (state: State) => {
       if (!made.has(state)) made.set(state, this.rightsAt(state, callerOf(trace)))
       return made.get(state)!
     }
     return {
       trace,
+      uses,
       get before() {
         return rightsAt(trace.before)
       },
@@ -296,19 +316,32 @@ export class Watch {
     }
   }
 
-  private noteAll(of: Case, breaches: ReadonlyArray<Breach>, answer?: Answer): void {
+  private noteAll(
+    of: Case,
+    breaches: ReadonlyArray<Breach>,
+    { answer, flow }: { answer?: Answer; flow?: Flow } = {}
+  ): void {
+    const through = flow?.work ? `, through ${flow.work}` : ""
     const { service, user } = of.trace.request
     const got = answer ? `\nThe response: ${show(Object.values(answer)[0])}` : ""
     for (const breach of breaches) {
       const audience = of.before.links.audienceOf(user, breach.document)
       const { document, target, value = document, verb } = breach
-      const example = `${describeCall(of.trace)}: ${verb} ${target} ${brief(value)}`
+      const example = `${describeCall(of.trace)}${through}: ${verb} ${target} ${brief(value)}`
       const source = recordedBy(this.parts.host()!, target.split(".")[0]!)
       const why =
         source && verb === "shows"
           ? `who may not read its document in ${source}, so the rules of this history must not allow that`
-          : "whose rules do not allow that"
-      this.note(service._tag, breach, audience, why + got, example)
+          : verb === "controls"
+            ? "whom the handler must authorize first, since no rule protects queues and workflows"
+            : "whose rules do not allow that"
+      this.note(
+        service._tag,
+        breach,
+        audience,
+        why + (flow?.work ? `. It happens in ${flow.work}` : "") + got,
+        example
+      )
     }
   }
 

@@ -3,7 +3,7 @@ import type { State } from "@distri/store/state/State"
 import * as Tree from "@distri/store/tree/Tree"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
-import { type Leaf, leavesIn, seatsIn } from "./documents.ts"
+import { find, type Leaf, leavesIn, seatsIn } from "./documents.ts"
 import type { Breach, Case } from "./judge.ts"
 
 export interface Control {
@@ -73,7 +73,8 @@ export const controlOf = (
   if (method === "withdraw") return ofJob(state, target, first)
   if (/^((un)?schedule|(pause|resume)Schedule)$/.test(method))
     return ofSchedule(state, target, first)
-  if (/^(pause|resume)Group$/.test(method)) return { target, leaves: leavesIn(first) }
+  if (/^((pause|resume)Group|isGroupPaused)$/.test(method))
+    return { target, leaves: leavesIn(first) }
   return /^(pause|resume)$/.test(method) ? { target } : undefined
 }
 
@@ -87,8 +88,17 @@ export const findControlled = Effect.fnUntraced(function* (of: Case, { leaves, t
   if (leaves === undefined)
     return breachOf(seatsIn(before).find((seat) => links.isForeign(audienceOf(seat), seat)))
   const named = leaves.flatMap(({ value }) => links.withId(value))
+  // The call may have created its own document with the id of one in another collection.
+  for (const located of leaves.flatMap(({ value }) => of.after.links.withId(value))) {
+    const isNamesake = named.some(
+      ({ collection, document }) =>
+        document._id === located.document._id && collection !== located.collection
+    )
+    const isNew = find(before, located.collection, located.document._id) === undefined
+    if (isNamesake && isNew && (yield* of.after.allow("write", located))) return []
+  }
   for (const located of named) {
-    const isOutside = ["a stranger", "a visitor"].includes(audienceOf(located.document))
+    const isOutside = links.isOutsider(request.user, located.document)
     if (!isOutside || (yield* of.before.allow("write", located))) return []
   }
   return breachOf(named[0]?.document)

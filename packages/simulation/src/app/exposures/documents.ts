@@ -1,6 +1,6 @@
 /** Reads the documents of a state, and tells how they and a user belong together. */
 import { collectionInfos, Restriction } from "@distri/core/unstable/functions/node/Inspection"
-import type { State } from "@distri/store/state/State"
+import type { State, Stored } from "@distri/store/state/State"
 import * as Tree from "@distri/store/tree/Tree"
 import { isDate } from "@distri/store/value/Compare"
 import type { Document, Fields } from "@distri/store/value/Value"
@@ -44,25 +44,47 @@ export const find = (state: State, collection: string, id: unknown): Document | 
 }
 
 /** Those of the program and of its accounts. */
-export const allOf = memoize((state: State): ReadonlyArray<Located> =>
+const collectionsOf = memoize((state: State): ReadonlyArray<string> =>
   collectionInfos(state)
-    .filter(({ name }) => !name.startsWith("distri-"))
-    .flatMap(({ name: collection }) =>
-      Array.from(
-        Tree.entries(Tree.get(state.collections, collection)!.documents),
-        ([, stored]) => ({
-          collection,
-          document: stored.document
-        })
+    .map(({ name }) => name)
+    .filter((name) => !name.startsWith("distri-"))
+)
+
+type TreeNode = Tree.Node<string, Stored>
+
+/** States share the nodes that a write has not changed, so only new nodes are read. */
+const selector = (isWanted: (document: Document) => boolean) => {
+  const selected = new WeakMap<TreeNode, ReadonlyArray<Located>>()
+  const select = (collection: string, node: TreeNode): ReadonlyArray<Located> => {
+    if (!selected.has(node))
+      selected.set(
+        node,
+        node.children?.flatMap((child) => select(collection, child)) ??
+          node.values!.flatMap(({ document }) =>
+            isWanted(document) ? { collection, document } : []
+          )
       )
-    )
+    return selected.get(node)!
+  }
+  return (state: State, collection: string): ReadonlyArray<Located> => {
+    const root = Tree.get(state.collections, collection)?.documents.root
+    return root ? select(collection, root) : []
+  }
+}
+
+export const documentsOf = selector(() => true)
+const withRole = selector((document) => typeof document["role"] === "string")
+
+/** Its cost grows with the documents, so the common case of a call or a job must not need it. */
+export const allOf = memoize((state: State): ReadonlyArray<Located> =>
+  collectionsOf(state).flatMap((collection) => documentsOf(state, collection))
 )
 
 /** Empty for a filter that cannot be evaluated here, as one with a search. */
 export const matching = (state: State, collection: string, filter: unknown = {}) => {
   try {
     const restriction = new Restriction(filter as Fields)
-    return allOf(state).filter((each) => each.collection === collection && restriction.has(each))
+    return documentsOf(state, collection).filter((each) => restriction.has(each))
   } catch {
     return []
   }
@@ -74,18 +96,20 @@ export const matching = (state: State, collection: string, filter: unknown = {})
  * they would join all tenants.
  */
 export class Links {
-  readonly all: ReadonlyArray<Located>
+  private readonly state: State
   private readonly seats: ReadonlyArray<Document>
   private readonly userIds: ReadonlySet<unknown>
-  private readonly byId = new Map<unknown, Array<Located>>()
+  private readonly byId = new Map<unknown, ReadonlyArray<Located>>()
   private tenantIds: ReadonlySet<unknown> | undefined
 
   constructor(state: State, userIds: Iterable<string>) {
-    this.all = allOf(state)
+    this.state = state
     this.seats = seatsIn(state)
     this.userIds = new Set(userIds)
-    for (const each of this.all)
-      this.byId.set(each.document._id, [...(this.byId.get(each.document._id) ?? []), each])
+  }
+
+  get all(): ReadonlyArray<Located> {
+    return allOf(this.state)
   }
 
   /** The ids of the document, of those that it names, and so on. */
@@ -117,7 +141,16 @@ export class Links {
   }
 
   withId(id: unknown): ReadonlyArray<Located> {
-    return this.byId.get(id) ?? []
+    const { byId, state } = this
+    if (!byId.has(id))
+      byId.set(
+        id,
+        collectionsOf(state).flatMap((collection) => {
+          const document = find(state, collection, id)
+          return document ? { collection, document } : []
+        })
+      )
+    return byId.get(id)!
   }
 
   namesAny(document: Document): boolean {
@@ -125,16 +158,14 @@ export class Links {
   }
 
   /** Without users. A drawn title may be an id too, so the name of the field must say that it is one. */
-  private namedBy(document: Document): ReadonlyArray<Located> {
-    return textsOf(document).flatMap(({ key, value }) =>
-      (this.userIds.has(value) ? [] : (this.byId.get(value) ?? [])).filter(
-        (target) =>
-          target.document !== document &&
-          (/(Id|_id)s?$|^tenant$/.test(key) ||
-            target.collection.includes(key.toLowerCase().slice(0, -1)))
-      )
-    )
-  }
+  private readonly namedBy = memoize((document: Document): ReadonlyArray<Located> =>
+    textsOf(document).flatMap(({ key, value }) => {
+      const stem = /(Id|_id)s?$|^tenant$/.test(key) ? "" : key.toLowerCase().slice(0, -1)
+      const isNamed = (collection: string) => collection.includes(stem)
+      if (this.userIds.has(value) || !collectionsOf(this.state).some(isNamed)) return []
+      return this.withId(value).filter((it) => it.document !== document && isNamed(it.collection))
+    })
+  )
 
   /** Who `user` is to the document, in the words of the tables. */
   audienceOf(user: { readonly id: string } | undefined, document: Document): string {
@@ -148,6 +179,10 @@ export class Links {
       this.seats.length === 0 &&
       this.all.some((each) => names(each.document, user.id) && this.meet(each.document, document))
     return isLinked ? "a user linked to it" : "a stranger"
+  }
+
+  isOutsider(user: { readonly id: string } | undefined, document: Document): boolean {
+    return ["a stranger", "a visitor"].includes(this.audienceOf(user, document))
   }
 
   /** Whether the document is a tenant's, and `audience` has nothing to do with it. */
@@ -181,13 +216,11 @@ export class Links {
 }
 
 /** The role of an account as a whole is no seat, and neither is an invitation, which names whoever has sent it. */
-export const seatsIn = (state: State): ReadonlyArray<Document> =>
-  allOf(state)
-    .filter(
-      ({ collection, document }) =>
-        typeof document["role"] === "string" && !/(users?|accounts?|invit\w+)$/i.test(collection)
-    )
-    .map(({ document }) => document)
+export const seatsIn = memoize((state: State): ReadonlyArray<Document> =>
+  collectionsOf(state)
+    .filter((collection) => !/(users?|accounts?|invit\w+)$/i.test(collection))
+    .flatMap((collection) => withRole(state, collection).map(({ document }) => document))
+)
 
 /** A seat may name others too, such as who has invited its holder. */
 const isHeldBy = (seat: Document, userId: unknown) =>

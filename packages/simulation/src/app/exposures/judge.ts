@@ -11,7 +11,7 @@ import type { Verb } from "./Exposure.ts"
 import type { Rights } from "./Rights.ts"
 import { attribute, isAmong, type Secret } from "./shown.ts"
 import { isPlain, isQuery, type Trace, type Use } from "./Trace.ts"
-import { byFilter, isWrite, readBy } from "./uses.ts"
+import { byFilter, isWrite, type Read, readBy } from "./uses.ts"
 
 export interface Breach {
   readonly verb: Verb
@@ -25,6 +25,8 @@ export interface Breach {
 /** A call, with the rights of its caller just before it and just after. */
 export interface Case {
   readonly trace: Trace
+  /** The uses whose results may have reached what is judged. */
+  readonly uses: ReadonlyArray<Use>
   readonly before: Rights
   readonly after: Rights
 }
@@ -40,11 +42,16 @@ const hiddenOf = (of: Case, documents: ReadonlyArray<Located>) =>
   Effect.filter(documents, (each) => Effect.map(mayRead(of, each), (may) => !may))
 
 /** The fields of hidden documents that the call has read, and whose values are among `seen`. */
-export const findShown = Effect.fnUntraced(function* (of: Case, seen: ReadonlyArray<Leaf>) {
-  const { before, request, uses } = of.trace
+export const findShown = Effect.fnUntraced(function* (
+  of: Case,
+  seen: ReadonlyArray<Leaf>,
+  unread: ReadonlyArray<Read> = []
+) {
+  const [{ before, request }, { uses }] = [of.trace, of]
   const sent = leavesIn([request.payload, request.user])
   const secrets: Array<Secret & { readonly document: Document }> = []
-  for (const { isTotal, leaves, located } of uses.filter((use) => !use.isRuled).flatMap(readBy)) {
+  const reads = [...uses.filter((use) => !use.isRuled).flatMap(readBy), ...unread]
+  for (const { isTotal, leaves, located } of reads) {
     const isSeen = (leaf: Leaf) =>
       isTotal && typeof leaf.value === "number"
         ? seen.some(({ value }) => value === leaf.value)
@@ -71,15 +78,28 @@ export const findShown = Effect.fnUntraced(function* (of: Case, seen: ReadonlyAr
   )
 })
 
+/** The hidden vectors from which a query has computed a value among `seen`. */
+export const findComputed = Effect.fnUntraced(function* (of: Case, seen: ReadonlyArray<Leaf>) {
+  const breaches: Array<Breach> = []
+  for (const { leaves, vectors } of of.trace.dependences) {
+    const leaf = leaves.find(({ value }) => seen.some((each) => each.value === value))
+    // The value may come from a vector that the rules let outsiders read.
+    if (leaf === undefined || (yield* hiddenOf(of, vectors)).length < vectors.length) continue
+    const { collection, document, field } = vectors[0]!
+    breaches.push({ verb: "shows", target: `${collection}.${field}`, document, value: leaf.value })
+  }
+  return breaches
+})
+
 /** A presence or an upload shows no document, but lets its caller take part in one. */
 export const findAdmitted = (of: Case) => {
-  const { before, request } = of.trace
+  const { request } = of.trace
   if (!isUpload(request.service) && definitionOf(request.service) === undefined)
     return Effect.succeed([])
   // The drawn name of a file may be an id too.
   const keys = leavesIn(request.payload).filter(({ key }) => /^room$|id$/i.test(key))
   const ids = new Set(keys.map(({ value }) => value))
-  const named = allOf(before).filter(({ document }) => ids.has(document._id))
+  const named = [...ids].flatMap((id) => of.before.links.withId(id))
   // Two collections may share an id, and one that the caller may read is reason enough.
   return Effect.map(hiddenOf(of, named), (hidden) =>
     hidden
@@ -119,7 +139,7 @@ export const findBorrowed = Effect.fnUntraced(function* (of: Case, seen: Readonl
  * does with it, such as to mail it, may be beyond what a check sees.
  */
 export const findTrusted = (of: Case, use: Use) => {
-  const { request, uses } = of.trace
+  const [{ request }, { uses }] = [of.trace, of]
   const sent = leavesIn(request.payload).filter(({ key }) => /ids?$|^$/i.test(key))
   const looked = uses.filter(({ isLate, isRuled }) => !isLate && !isRuled).flatMap(readBy)
   const trusted = readBy(use)

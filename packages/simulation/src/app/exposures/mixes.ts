@@ -10,10 +10,11 @@
 import type { Document } from "@distri/store/value/Value"
 import { memoize } from "effect/Function"
 import { type Leaf, leavesIn, leavesOf, type Links, type Located } from "./documents.ts"
-import type { Flow, Output } from "./Flow.ts"
+import { type Flow, type Output, usesOf } from "./Flow.ts"
 import type { Marks } from "./Marks.ts"
 import { type Home, homeOf, partnersOf, tenantsAskedFor, tenantsNamed } from "./scope.ts"
-import { contains, isDistinctive, leafWith } from "./texts.ts"
+import { contains, holding, isDistinctive, joined, leafWith } from "./texts.ts"
+import type { Use } from "./Trace.ts"
 import { readBy } from "./uses.ts"
 
 export interface Mix {
@@ -33,40 +34,37 @@ export interface Moments {
   readonly misfiled: ReadonlySet<string>
 }
 
-const textOf = memoize((document: Document) =>
+const distinctiveIn = memoize((document: Document) =>
   leavesOf(document)
-    .flatMap(({ value }) => (typeof value === "string" ? value.toLowerCase() : []))
-    .join("\n")
+    .filter(isDistinctive)
+    .map(({ value }) => value as string)
 )
-
-const holding = (documents: ReadonlyArray<Located>, text: string) => {
-  const part = text.toLowerCase()
-  return documents.filter(({ document }) => contains(textOf(document), part))
-}
 
 /** What the caller has supplied. */
 const sentTo = ({ given, parent, trace }: Flow): ReadonlyArray<Leaf> =>
   parent ? sentTo(parent) : [...given, ...leavesIn(trace?.request.user)]
 
-const readIn = (uses: Flow["uses"]) => distinct(uses.flatMap(readBy).map(({ located }) => located))
+const readIn = (uses: ReadonlyArray<Use>) =>
+  distinct(uses.flatMap(readBy).map(({ located }) => located))
 
 /** The tenants whose data may be in this output. */
 const scopeOf = (
-  { flow, written }: Output,
-  { tenants }: Home,
+  { flow, kind, written }: Output,
+  { isByToken, tenants }: Home,
   { after, at, before, misfiled }: Moments,
   marks: Marks
 ) => {
-  const askedIn = (uses: Flow["uses"]) => {
+  const askedIn = (uses: ReadonlyArray<Use>) => {
     const read = readIn(uses).map(({ document }) => document)
     return [before, at].flatMap((each) => tenantsAskedFor(sentTo(flow), read, each))
   }
-  const asked = askedIn(flow.uses)
+  // A token opens only its own tenant, whichever ids its holder sends with it.
+  const asked = isByToken && kind === "answer" ? [] : askedIn(usesOf(flow))
   // A workflow must not copy whichever document its caller names. For a job, `findTrusted` sees to that.
   const isCopy = written && flow.isInWorkflow
   const vetted = isCopy
     ? [
-        ...askedIn(flow.uses.filter(({ isLate }) => !isLate)),
+        ...askedIn(usesOf(flow).filter(({ isLate }) => !isLate)),
         ...partnersOf(tenants, at, marks, [written])
       ]
     : asked
@@ -80,24 +78,19 @@ const scopeOf = (
   ])
 }
 
-/** The values of an output whose source can be told, each with the documents that have it. */
+/** The values of an output whose source can be told. */
 const valuesIn = (
   { flow, kind, leaves }: Output,
   words: ReadonlyArray<string>,
-  { at, before }: Moments
+  read: ReadonlyArray<Located>
 ) => {
-  const [sent, read] = [sentTo(flow), readIn(flow.uses)]
+  const [sent, text] = [sentTo(flow), joined(leaves)]
   // A payload may list the ids of all tenants, for work on each.
-  const got = kind === "payload" ? [] : read.flatMap(({ document }) => leavesOf(document))
-  const texts = [...got, ...sent].filter(isDistinctive).map(({ value }) => value as string)
-  const documents = distinct([...read, ...at.all, ...before.all])
-  return [...new Set([...words, ...texts])]
-    .filter((value) => leafWith(leaves, value))
-    .map((value) => ({
-      value,
-      isSent: !!leafWith(sent, value),
-      holders: holding(documents, value)
-    }))
+  const got = kind === "payload" ? [] : read.flatMap(({ document }) => distinctiveIn(document))
+  const given = sent.filter(isDistinctive).map(({ value }) => value as string)
+  return [...new Set([...words, ...got, ...given])]
+    .filter((value) => contains(text, value.toLowerCase()))
+    .map((value) => ({ value, isSent: !!leafWith(sent, value) }))
 }
 
 export const findMixes = (output: Output, moments: Moments, marks: Marks): ReadonlyArray<Mix> => {
@@ -123,19 +116,25 @@ export const findMixes = (output: Output, moments: Moments, marks: Marks): Reado
   const isAtHome = ({ document }: Located) =>
     tenantsOf(document).some((it) => home.tenants.includes(it))
 
+  const read = readIn(usesOf(flow))
+  /** This searches all documents, so it is only for a value that the flow's own reads do not explain. */
+  const holdersOf = (value: string) => holding(distinct([...read, ...at.all, ...before.all]), value)
   const words = marks.within(leaves)
-  const values = valuesIn(output, words, moments)
-  const own = values.filter(
-    ({ holders, isSent }) => (isSent || holders.some(isAtHome)) && !holders.some(isForeign)
-  )
-  const meetsHome = written ? isAtHome(written) : kind === "answer" || own.length > 0
-  const incoming = (meetsHome ? values : [])
-    .filter(({ holders, isSent }) => !isSent && holders.length > 0 && holders.every(isForeign))
-    .map(({ holders, value }): Mix => ({ direction: "in", home, value, holders }))
+  const values = valuesIn(output, words, read)
+  const isOwn = ({ isSent, value }: (typeof values)[number]) => {
+    const holders = holdersOf(value)
+    return (isSent || holders.some(isAtHome)) && !holders.some(isForeign)
+  }
 
-  const addressees = tenantsNamed(at, sent)
-  const isAbroad = owners.some((each) => !isInScope(each) && !addressees.includes(each))
-  const value = isAbroad && own.find((each) => words.includes(each.value))?.value
+  const foreign = (written && !isAtHome(written) ? [] : values)
+    .filter(({ isSent, value }) => !isSent && holding(read, value).every(isForeign))
+    .map(({ value }): Mix => ({ direction: "in", home, value, holders: holdersOf(value) }))
+    .filter(({ holders }) => holders.length > 0 && holders.every(isForeign))
+  const meetsHome = written || kind === "answer" || (foreign.length > 0 && values.some(isOwn))
+  const incoming = meetsHome ? foreign : []
+
+  const isAbroad = owners.some((each) => !isInScope(each) && !tenantsNamed(at, sent).includes(each))
+  const value = isAbroad && values.find((each) => words.includes(each.value) && isOwn(each))?.value
   return value ? [...incoming, { direction: "out", home, value, holders: [written!] }] : incoming
 }
 

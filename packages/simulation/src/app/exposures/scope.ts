@@ -4,10 +4,12 @@
  * A flow that names no tenant, such as a feed, a report or a cleanup, works for all of them.
  */
 import type { Document } from "@distri/store/value/Value"
+import { memoize } from "effect/Function"
 import { type Leaf, leavesIn, leavesOf, type Links, type Located } from "./documents.ts"
-import type { Flow } from "./Flow.ts"
+import { type Flow, usesOf } from "./Flow.ts"
 import type { Marks } from "./Marks.ts"
 import { isDistinctive } from "./texts.ts"
+import type { Use } from "./Trace.ts"
 import { isWrite } from "./uses.ts"
 
 export interface Home {
@@ -21,6 +23,7 @@ const isPosition = ({ key }: Leaf) =>
   /^(cursor|after|before|since|last|next|page|exc[el])/.test(key)
 
 const isSecret = /token|secret|share|invit|(api|access)_?key/i
+const isCode = (key: string) => /^(code|key|link)$/.test(key)
 
 /** Whether a call has a token, even a wrong one. */
 export const hasToken = (flow: Flow, links: Links): boolean =>
@@ -33,34 +36,42 @@ const opens = (sent: Leaf, { collection, document }: Located) =>
     if (value !== sent.value) return false
     if (key === "_id") return isSecret.test(collection) || /token/i.test(sent.key)
     // A search may be drawn with any stored text, so the names must agree.
-    const isRandom = /^(code|key|link)$/.test(key) && String(value).length >= 20
+    const isRandom = isCode(key) && String(value).length >= 20
     return isSecret.test(key) ? isSecret.test(sent.key) : isRandom && key === sent.key
   })
+
+/** Only a field with the name of a token can open a document other than by its id. */
+const openedBy = (sent: Leaf, links: Links) => {
+  const isToken = isSecret.test(sent.key) || isCode(sent.key)
+  return (isToken ? links.all : links.withId(sent.value)).filter((each) => opens(sent, each))
+}
+
+const idsIn = memoize(({ args }: Use) =>
+  leavesIn(args[0]).filter(({ key }) => key === "" || isIdKey(key))
+)
 
 /** The tenants of the documents whose ids are among `leaves`. */
 export const tenantsNamed = (links: Links, leaves: ReadonlyArray<Leaf>): ReadonlyArray<unknown> =>
   leaves.flatMap(({ value }) => links.withId(value).flatMap((it) => links.tenantsOf(it.document)))
 
 /** Work has the home of what has started it. If that has none, the work's own payload decides. */
-export const homeOf = (flow: Flow, links: Links): Home => {
-  const inherited = flow.parent && homeOf(flow.parent, links)
+export const homeOf = (flow: Flow, links: Links, uses = usesOf(flow)): Home => {
+  const inherited = flow.parent && homeOf(flow.parent, links, uses)
   if (inherited?.tenants.length) return inherited
   const given = flow.given.filter((leaf) => typeof leaf.value === "string" && !isPosition(leaf))
-  const texts = given.filter(isDistinctive)
-  const opened = links.all
-    .filter((located) => texts.some((leaf) => opens(leaf, located)))
+  const opened = given
+    .filter(isDistinctive)
+    .flatMap((leaf) => openedBy(leaf, links))
     .flatMap(({ document }) => links.tenantsOf(document))
   if (opened.length > 0) return { tenants: opened, isByToken: true }
 
   // A drawn title may be an id too, so it must be called an id, or be used as one.
-  const used = flow.uses
-    .flatMap(({ args }) => leavesIn(args[0]))
-    .filter(({ key }) => key === "" || isIdKey(key))
-  const isId = ({ key, value }: Leaf) => isIdKey(key) || used.some((each) => each.value === value)
+  const isId = ({ key, value }: Leaf) =>
+    isIdKey(key) || uses.some((use) => idsIn(use).some((each) => each.value === value))
   const named = tenantsNamed(links, given.filter(isId))
-  const written = flow.uses
+  const written = uses
     .filter((use) => use.isRuled && isWrite(use))
-    .flatMap(({ args }) => leavesIn(args[0]).filter(({ key }) => isIdKey(key)))
+    .flatMap((use) => idsIn(use).filter(({ key }) => key !== ""))
   const joined = links.tenantsOfUser(flow.trace?.request.user?.id)
   const own = (named.length > 0 ? named : tenantsNamed(links, written)).filter((tenant) =>
     joined.includes(tenant)

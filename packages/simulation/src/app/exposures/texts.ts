@@ -1,5 +1,7 @@
 /** Compares and prints the values of documents. */
-import type { Leaf } from "./documents.ts"
+import type { Document } from "@distri/store/value/Value"
+import { memoize } from "effect/Function"
+import { type Leaf, leavesOf, type Located } from "./documents.ts"
 
 export const isDistinctive = ({ isDate, value }: Leaf): boolean =>
   !isDate &&
@@ -20,6 +22,17 @@ export const leafWith = (leaves: ReadonlyArray<Leaf>, text: string): Leaf | unde
   leaves.find(
     ({ value }) => typeof value === "string" && contains(value.toLowerCase(), text.toLowerCase())
   )
+
+export const joined = (leaves: ReadonlyArray<Leaf>) =>
+  leaves.flatMap(({ value }) => (typeof value === "string" ? value.toLowerCase() : [])).join("\n")
+
+const textOf = memoize((document: Document) => joined(leavesOf(document)))
+
+/** The documents that have `text`, in any letter case. */
+export const holding = (documents: ReadonlyArray<Located>, text: string) => {
+  const part = text.toLowerCase()
+  return documents.filter(({ document }) => contains(textOf(document), part))
+}
 
 const toPrintable = (_: string, value: unknown) => {
   if (value instanceof Uint8Array) return `${value.length} bytes`

@@ -1,7 +1,8 @@
 /** Tells which documents a call of `db` has read, and which it writes. */
 import type { State } from "@distri/store/state/State"
 import type { Document } from "@distri/store/value/Value"
-import { find, leavesOf, type Located, matching } from "./documents.ts"
+import { memoize } from "effect/Function"
+import { find, type Leaf, leavesOf, type Located, matching } from "./documents.ts"
 import type { Use } from "./Trace.ts"
 
 export const byFilter = /^(update|delete)(One|All)$|^findOneAnd/
@@ -29,32 +30,47 @@ export const destinationsOf = (
   return bases.map((base) => [{ ...Object(base), ...Object(update).set }, update])
 }
 
+/** The field that a read searches with `$near`. */
+export const vectorFieldOf = ({ args }: Pick<Use, "args">): string | undefined =>
+  Object(args[0]).filter?.$near?.field.split(".")[0]
+
 const totals = new Set(["count", "aggregate", "distinct"])
 
-/** The stored documents behind the result of a read, and the values that the program has got of them. */
-export const readBy = ({ args, collection, got, method, state }: Use) => {
-  if (totals.has(method)) {
-    const filter = { count: args[0], distinct: args[1], aggregate: Object(args[0]).filter }[method]
-    // The program chooses the names under which it returns these.
-    const field = method === "distinct" ? String(args[0]) : "(totals)"
-    const leaves = got.filter(({ value }) => value !== 0).map((leaf) => ({ ...leaf, field }))
-    return matching(state, collection, filter).map((located) => ({
-      located,
-      leaves,
-      isTotal: true
-    }))
-  }
-  let located: Located | undefined
-  return got.flatMap((leaf) => {
-    const { key, value } = leaf
-    // A score follows its document. It reveals the vector, under whatever name the program returns it.
-    if (key === "$score" && located && !Number.isInteger(value)) {
-      const [field = key] = String(Object(args[0]).filter?.$near?.field).split(".")
-      return [{ located, leaves: [{ ...leaf, field }], isTotal: true }]
-    }
-    const document = key === "_id" ? find(state, collection, value) : undefined
-    if (document === undefined) return []
-    located = { collection, document }
-    return [{ located, leaves: leavesOf(document), isTotal: false }]
-  })
+/** A stored document, and the values that the program has got of it. */
+export interface Read {
+  readonly located: Located
+  readonly leaves: ReadonlyArray<Leaf>
+  readonly isTotal: boolean
 }
+
+/** The stored documents behind the result of a read. */
+export const readBy = memoize(
+  ({ args, collection, got, method, state }: Use): ReadonlyArray<Read> => {
+    if (totals.has(method)) {
+      const filter = { count: args[0], distinct: args[1], aggregate: Object(args[0]).filter }[
+        method
+      ]
+      // The program chooses the names under which it returns these.
+      const field = method === "distinct" ? String(args[0]) : "(totals)"
+      const leaves = got.filter(({ value }) => value !== 0).map((leaf) => ({ ...leaf, field }))
+      return matching(state, collection, filter).map((located) => ({
+        located,
+        leaves,
+        isTotal: true
+      }))
+    }
+    let located: Located | undefined
+    return got.flatMap((leaf): ReadonlyArray<Read> => {
+      const { key, value } = leaf
+      // A score follows its document. It reveals the vector, under whatever name the program returns it.
+      if (key === "$score" && located && !Number.isInteger(value)) {
+        const field = vectorFieldOf({ args }) ?? key
+        return [{ located, leaves: [{ ...leaf, field }], isTotal: true }]
+      }
+      const document = key === "_id" ? find(state, collection, value) : undefined
+      if (document === undefined) return []
+      located = { collection, document }
+      return [{ located, leaves: leavesOf(document), isTotal: false }]
+    })
+  }
+)
