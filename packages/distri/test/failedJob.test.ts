@@ -1,6 +1,7 @@
 import { ClusterDistri, Queue, UnrecoverableError } from "@distri/cluster"
 import { CloudNode, type CloudNodeOptions, Mutation } from "@distri/core"
 import { Sim } from "@distri/simulation"
+import { checkSeed } from "@distri/simulation/app/check"
 import { assert, it } from "@effect/vitest"
 import { Effect, Layer, Schema } from "effect"
 import { RpcGroup } from "effect/rpc"
@@ -50,4 +51,22 @@ it.effect.each([
     Effect.match({ onSuccess: () => "passed", onFailure: ({ message }) => message }),
     Effect.map((text) => assert.match(text, wanted))
   )
+)
+
+const isDown = () => new Response(null, { status: 503 })
+const mishandle = () => askProvider().catch((error) => error.response.status)
+
+it.effect.each([
+  ["is a warning", askProvider, /^Warning: .*queue letters .*answered 503.*onFailed/s],
+  ["fails the check if its handling has a bug", mishandle, /^a job .*TypeError/s]
+] as const)("[SIM82] a job that gives up on an unavailable server %s", ([, job, wanted]) =>
+  Effect.gen(function* () {
+    const replay = { seed: 1, nodes: 1, steps: [{ call: "Send" }, { wait: "jobs" }] } as const
+    const { finding, warnings = {} } = yield* checkSeed(
+      appOf(Effect.promise(job)),
+      { fetch: isDown, replay },
+      1
+    )
+    assert.match(finding?.detail ?? Object.values(warnings).join(), wanted)
+  })
 )

@@ -11,12 +11,14 @@
 import type * as Service from "@distri/core/rpc/Service"
 import type { Random } from "../random/Random.ts"
 import { type Caller, isIdName } from "./Caller.ts"
-import { writes } from "./Calls.ts"
+import { returnsData, writes } from "./Calls.ts"
+import { callsToImitate } from "./imitations.ts"
 import { intrusions } from "./intrusions.ts"
 import { documentsOf, isOfAnother, type Lead, needsOf, pastOf } from "./Lead.ts"
 import { type Memory, nameOf, type Source } from "./Memory.ts"
 import { repeatRatioOf } from "./repeats.ts"
 import { type Call, leavesOf, type Step } from "./Script.ts"
+import { sessionsLastMs } from "./sessions.ts"
 import { crowd, names } from "./signUps.ts"
 import { isDestructive, isSweep, lonerOf, mayDestroy, type Tenant, tenantsOf } from "./tenants.ts"
 
@@ -26,6 +28,8 @@ interface Parts {
   readonly caller: Caller
   readonly services: ReadonlyArray<Service.Any>
   readonly nextId: () => number
+  /** How often in a row a seed may wait for jobs to write missing documents. */
+  readonly waitsMax: number
 }
 
 type Steps<A = void> = Generator<Step, A>
@@ -34,6 +38,7 @@ const sequenceMax = 6
 const triesMax = 3
 /** Enough for each day of the week. */
 const searchesMax = 7
+const dayMs = 86_400_000
 
 export class Explorer {
   private readonly parts: Parts
@@ -43,6 +48,8 @@ export class Explorer {
   private subject: ReadonlyArray<Source> = []
   /** In the order of their first success, in which each finds what it needs. */
   private readonly opened: Array<Lead> = []
+  /** The ids of its waits for jobs. */
+  private readonly waits = new Set<number>()
   private isLate = false
 
   constructor(parts: Parts) {
@@ -68,6 +75,41 @@ export class Explorer {
       if (lead.isHandover) for (let times = 0; times < 2; times++) yield* this.repeat(lead)
     }
     yield* this.furnish(false)
+    yield* this.awaitJobs()
+  }
+
+  /**
+   * Lets jobs and schedules write their documents, and tries again what has found none (SIM80). A longer wait could
+   * expire the other documents.
+   */
+  private *awaitJobs(): Steps {
+    const { memory, nextId, waitsMax } = this.parts
+    for (let waits = 1; ; waits++) {
+      const [id, withinMs] = [nextId(), Math.min(dayMs, Math.floor(sessionsLastMs(memory) / 3))]
+      yield { id, wait: "jobs", withinMs }
+      this.waits.add(id)
+      if (!memory.documents.some(({ steps }) => steps!.at(-1) === id)) return
+      for (const tenant of this.rivals())
+        for (const lead of this.leads.filter(isUnreached)) yield* this.reachIn(tenant.id, lead)
+      if (waits === waitsMax || !(yield* this.provokeJobs())) return
+    }
+  }
+
+  /** Adds documents whose jobs may write what is still missing. Returns false if nothing is. */
+  private *provokeJobs(): Steps<boolean> {
+    const { caller, memory, nextId } = this.parts
+    const imitations = this.rivals().flatMap((tenant) =>
+      callsToImitate(memory, tenant, this.waits).flatMap((model) => {
+        const maker = this.makers.find(({ service }) => service._tag === model.call)
+        return (maker && caller.imitate(maker.service, model, tenant)) ?? []
+      })
+    )
+    for (const call of imitations) yield { ...call, id: nextId() }
+    if (!this.leads.some((lead) => this.isOpen(lead) && isUnreached(lead)))
+      return imitations.length > 0
+    for (const tenant of this.rivals())
+      for (const lead of this.makers) yield* this.supply(tenant.id, lead)
+    return true
   }
 
   /** Gives the two largest tenants new documents, or only the kinds that they lack. Tries what has never succeeded. */
@@ -82,9 +124,7 @@ export class Explorer {
           (each) => each.collection === collection && this.tenant(id)?.owns(each)
         )
       for (const lead of this.makers) if ([...lead.makes].some(lacks)) yield* this.supply(id, lead)
-      for (const lead of this.leads)
-        if (lead.successes.length === 0 || (!writes(lead.service) && !lead.hasShown))
-          yield* this.reachIn(id, lead)
+      for (const lead of this.leads) if (isUnreached(lead)) yield* this.reachIn(id, lead)
     }
   }
 
@@ -118,26 +158,34 @@ export class Explorer {
     return tenantsOf(this.parts.memory).find((each) => each.id === id)
   }
 
-  /** Calls as the founder of a tenant, and a read with other days or words until it finds something. */
+  /** Calls as the founder of a tenant, and a read with other days, words or ids until it finds something. */
   private *reachIn(id: unknown, lead: Lead, tries = triesMax): Steps<Call | undefined> {
     const { memory } = this.parts
     let found: Call | undefined
     for (let [failures, searches] = [0, 0]; failures < tries && searches < searchesMax;) {
       const tenant = this.tenant(id)
       if (tenant === undefined) break
-      this.subject = []
+      this.subject =
+        lead.successes.length > 0 && isUnreached(lead) ? this.nextKind(lead, tenant) : []
       if (!(yield* this.attempt(lead, tenant))) {
         failures++
         continue
       }
       found = lead.successes.at(-1)!
       const hasChoice = leavesOf(found.payload).some(
-        ([leaf, path]) => typeof leaf === "string" && !isIdName(nameOf(path))
+        ([leaf, path]) => !lead.hasShown || (typeof leaf === "string" && !isIdName(nameOf(path)))
       )
-      if (writes(lead.service) || !hasChoice || memory.calls.at(-1)!.got!.length > 0) break
+      if (!returnsData(lead.service) || !hasChoice || memory.calls.at(-1)!.hasData) break
       searches += lead.hasShown || lead.successes.length <= searchesMax ? 1 : searchesMax
     }
     return found
+  }
+
+  /** The youngest document of each collection in turn. The documents that it names have something to show. */
+  private nextKind({ tries }: Lead, tenant: Tenant): ReadonlyArray<Source> {
+    const owned = this.parts.memory.documents.filter(tenant.owns)
+    const youngest = [...new Map(owned.map((each) => [each.collection, each])).values()]
+    return youngest.length > 0 ? [youngest[tries % youngest.length]!] : []
   }
 
   *episode(): Steps {
@@ -154,6 +202,9 @@ export class Explorer {
   /** Lets others try each service on the documents of a tenant, or else of a user. What deletes comes last. */
   *intrude(): Steps {
     const { memory } = this.parts
+    yield* this.furnish(false)
+    yield* this.awaitJobs()
+    // Jobs may have expired or closed the earlier documents.
     yield* this.furnish(true)
     // By now all may be colleagues.
     yield* this.signUp(memory.signedIn.length + 1)
@@ -212,7 +263,10 @@ export class Explorer {
   /** Signs somebody out, who then repeats a call of each service. */
   *signOut(): Steps {
     const { memory, nextId, random } = this.parts
-    const name = random.pick(memory.signedIn)?.person
+    const calls = this.leads.flatMap(({ successes }) => successes)
+    const callers = new Set(calls.map((call) => memory.makerOf({ call })))
+    // Somebody who has never called would have nothing to repeat.
+    const name = random.pick(memory.signedIn.filter(({ person }) => callers.has(person)))?.person
     if (name === undefined) return
     yield { signOut: name }
     for (const { successes } of this.leads) {
@@ -285,7 +339,7 @@ export class Explorer {
     }
     if (memory.callWithId(call.id) === undefined) return false
     if (lead.successes.push(call) === 1) this.opened.push(lead)
-    lead.hasShown ||= memory.calls.at(-1)!.got!.length > 0
+    lead.hasShown ||= memory.calls.at(-1)!.hasData!
     caller.learn(call)
     // A file may be optional, and so have been missing from the first call.
     const uploads = needsOf(memory, this.leads, call).filter((each) => writes(each.service))
@@ -340,6 +394,9 @@ export class Explorer {
     return this.parts.random.sample(leads, 2).toSorted((a, b) => wear(a) - wear(b))[0]
   }
 }
+
+const isUnreached = ({ hasShown, service, successes }: Lead) =>
+  successes.length === 0 || (returnsData(service) && !hasShown)
 
 const rankOf = ({ destroys, service }: Lead) =>
   destroys ? 3 : isDestructive(service) ? 2 : Number(writes(service))

@@ -17,6 +17,7 @@ import type { CheckOptions, Invariant, RecentCall } from "./CheckOptions.ts"
 import { collectionsOf, databaseOf, findMisfit } from "./declared.ts"
 import type { Watch } from "./exposures/Watch.ts"
 import type { Memory } from "./Memory.ts"
+import type { Outages } from "./Outages.ts"
 import type { Sharing } from "./Sharing.ts"
 import type { Accounts } from "./signUps.ts"
 import { describeCause, show, Violation } from "./Violation.ts"
@@ -30,6 +31,7 @@ export interface Parts {
   readonly calls: Calls
   readonly sharing: Sharing
   readonly watch: Watch
+  readonly outages: Outages
   readonly accounts: Accounts | undefined
 }
 
@@ -73,12 +75,22 @@ export class Oracle {
     for (const { collection, stored } of changes) {
       const definition = declared.findLast((each) => each.collection === collection)
       if (stored === undefined || definition === undefined) continue
+      this.parts.world.kernel.onChecked?.()
       const misfit = yield* findMisfit(definition, stored)
       if (misfit === undefined) continue
       const detail = `a document of ${collection} does not match its schema: ${misfit.issue}\n${show(stored.document)}`
       return yield* new Violation({ rule: "DocumentMisfit", subject: collection, detail })
     }
     return changes
+  })
+
+  /** The collections that are written in the next `ms`, even if a later write restores the document. */
+  readonly writtenWithin = Effect.fnUntraced({ self: this }, function* (this: Oracle, ms: number) {
+    const { index } = this.database.host!.current()
+    yield* Effect.sleep(ms)
+    return Inspection.collectionInfos(this.database.host!.current())
+      .filter(({ version }) => version > index)
+      .map(({ name }) => name)
   })
 
   get checkSharing(): Effect.Effect<void, Violation> {
@@ -146,8 +158,8 @@ export class Oracle {
     )
   }
 
-  get runDelayedJobs(): Checking {
-    return Effect.suspend(() => Effect.flatMap(runDelayedJobs(this.work), failIfAny))
+  runDelayedJobs(withinMs?: number): Checking {
+    return Effect.suspend(() => Effect.flatMap(runDelayedJobs(this.work, withinMs), failIfAny))
   }
 
   get checkWorkflows(): Checking {
@@ -155,17 +167,22 @@ export class Oracle {
   }
 
   private get work() {
-    const { accounts, options, world } = this.parts
+    const { accounts, options, outages, world } = this.parts
     const skipAhead = (ms: number) => {
       world.shiftWallClocks(ms)
       for (const { cloud, process } of accounts ? world.nodes : [])
         if (cloud.wakeWorkers) world.kernel.schedule(process!, cloud.wakeWorkers)
     }
-    return { database: this.database, skipAhead, mayWait: options.mayWait ?? [] }
+    const { mayWait = [] } = options
+    const onCutShort = () =>
+      this.notes.add(
+        "Some delayed jobs did not run, because recurring jobs never paused. Make their mocks faster, or their intervals longer"
+      )
+    return { database: this.database, skipAhead, mayWait, hasHitOutage: outages.hasHit, onCutShort }
   }
 
   private checkInvariant(name: string): Effect.Effect<void, Violation> {
-    const { calls, client, memory, options } = this.parts
+    const { calls, client, memory, options, world } = this.parts
     const run: Parameters<Invariant>[0] = {
       calls: calls.successesOf,
       recent: ({ _tag }) => this.recent.filter(({ service }) => service._tag === _tag) as never,
@@ -173,6 +190,7 @@ export class Oracle {
       ask: calls.ask
     }
     const body = () => {
+      world.kernel.onChecked?.()
       const steps = options.invariants![name]!(run)
       const isWork = Effect.isEffect(steps) || typeof Object(steps).next === "function"
       return isWork ? steps : Effect.succeed(steps)

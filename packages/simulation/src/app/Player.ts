@@ -101,7 +101,7 @@ export class Player {
 
   private readonly wait = Effect.fnUntraced({ self: this }, function* (this: Player, step: Wait) {
     this.stepId = step.id ?? -1
-    yield* this.oracle.runDelayedJobs
+    yield* this.oracle.runDelayedJobs(step.withinMs)
     yield* this.changes
     yield* this.oracle.checkInvariants
     yield* this.oracle.checkLiveResults

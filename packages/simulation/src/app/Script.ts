@@ -53,6 +53,8 @@ export interface SignOut {
 export interface Wait {
   readonly id?: number
   readonly wait: "jobs"
+  /** Jobs that are due later than this stay pending. */
+  readonly withinMs?: number
 }
 
 /** A request without a login to a route, such as `POST /hooks/:id`. A `body` that is a text is sent as it is. */

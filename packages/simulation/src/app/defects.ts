@@ -32,9 +32,10 @@ const mistakes = [
 
 export const layerReportingDefects = (
   report: (violation: Violation) => void,
-  warn: (subject: string, text: string) => void
+  warn: (subject: string, text: string) => void,
+  hasHitOutage: (queue: string, id: string) => boolean = () => false
 ) => {
-  const judgeJob = makeJobJudge()
+  const judgeJob = makeJobJudge(warn, hasHitOutage)
   return Logger.layer(
     [
       Logger.make(({ cause, logLevel, message }) => {
@@ -51,6 +52,9 @@ export const layerReportingDefects = (
   )
 }
 
+const describeOutage = (queue: string, cause: string) =>
+  `a job of the queue ${queue} failed permanently, because the fetch mock answered that its server is unavailable (${cause.split("\n")[0]}). Such a job waits for an operator; to handle it in the program, use the onFailed option of consume`
+
 const judgeHandler = (line: string, cause: Cause.Cause<unknown>) => {
   const [, service, words] = /^(.+?) failed \([\w-]+\)(?:: (.*))?$/s.exec(line) ?? []
   if (service === undefined || isOfTheCloud(Object(Cause.squash(cause))._tag)) return undefined
@@ -62,7 +66,10 @@ const judgeHandler = (line: string, cause: Cause.Cause<unknown>) => {
  * Reports a job that is given up with the cause of its last attempt (SIM66). What the job stores of it is cut off,
  * mostly before the error that it wraps. A job that a fault has failed is left to `workflows.ts`.
  */
-const makeJobJudge = () => {
+const makeJobJudge = (
+  warn: (subject: string, text: string) => void,
+  hasHitOutage: (queue: string, id: string) => boolean
+) => {
   const causes = new Map<string, Cause.Cause<unknown>>()
   return (line: string, cause: Cause.Cause<unknown>): Violation | undefined => {
     const [, failed] = /^attempt \d+ of (the job .* of the queue .*) has failed$/s.exec(line) ?? []
@@ -77,6 +84,8 @@ const makeJobJudge = () => {
     if (last === undefined || isOfTheCloud(Object(Cause.squash(last))._tag)) return undefined
     const text = describeCause(last)
     if (text.includes("the simulation lost the")) return undefined
+    if (hasHitOutage(queue!, JSON.parse(`"${id}"`)))
+      return void warn(`the outage of ${queue}`, describeOutage(queue!, text))
     const detail = `a job of the queue ${queue}, id ${id}, failed permanently: ${text}\n${adviceFor(text)}`
     return new Violation({ rule: "JobFailed", subject: "", detail })
   }

@@ -64,8 +64,8 @@ class Drawing {
     this.setting = setting
     this.random = random
     this.caller = caller
-    this.explorer =
-      accounts && new Explorer({ random, memory, caller, services, nextId: () => ++this.id })
+    const [nextId, waitsMax] = [() => ++this.id, setting.nodes === 1 ? 3 : 1]
+    this.explorer = accounts && new Explorer({ random, memory, caller, services, nextId, waitsMax })
   }
 
   *steps(): Generator<Step> {

@@ -15,7 +15,7 @@ import type { Machine } from "../program/Machine.ts"
 import { InvalidRun } from "../program/Options.ts"
 import type { SimClient } from "../program/Program.ts"
 import type { World } from "../program/World.ts"
-import { Calls, obstacleOf, type OnEnd } from "./Calls.ts"
+import { Calls, obstacleOf, type OnEnd, returnsData } from "./Calls.ts"
 import type { App, CheckOptions, SetupAsUsers } from "./CheckOptions.ts"
 import * as Coverage from "./Coverage.ts"
 import { databaseOf, servicesOf, userSchemasOf } from "./declared.ts"
@@ -26,6 +26,7 @@ import { type Access, ofRules } from "./exposures/Exposure.ts"
 import { isCronJob } from "./exposures/Flow.ts"
 import { Watch } from "./exposures/Watch.ts"
 import { setupId } from "./Memory.ts"
+import { Outages } from "./Outages.ts"
 import { awaitNodes, Player } from "./Player.ts"
 import { QueueLimits } from "./QueueLimits.ts"
 import { drawRequests, isRoute } from "./Routes.ts"
@@ -114,6 +115,7 @@ class Run extends Director {
   /** Set for a run that only watches, for so long, what changes after its last step. */
   private readonly idleMs: number | undefined
   private readonly sharing = new Sharing()
+  private readonly outages = new Outages()
   private readonly unrun = new UnrunWrites()
   private readonly queueLimits = new QueueLimits({
     nowMs: () => this.world.kernel.nowMs + (this.world.clients[0]!.process?.wallOffsetMs ?? 0),
@@ -200,14 +202,16 @@ class Run extends Director {
   }
 
   protected node(options: CloudNodeOptions) {
+    const { db, handler } = this.watch.tracer.around(this.sharing.witness)
     const observers = Layer.mergeAll(
       Layer.succeed(Witness, {
-        ...this.watch.tracer.around(this.sharing.witness),
+        db,
+        handler: this.outages.around(handler),
         write: this.unrun.witness,
         attempt: this.queueLimits.witness
       }),
       Layer.succeed(Uptime, this.uptimeMs),
-      layerReportingDefects(this.report, this.warn),
+      layerReportingDefects(this.report, this.warn, this.outages.hasHit),
       ImpureQueries.layer((query, text) => this.warn(`the query ${query}`, text)),
       Layer.succeed(References.TracerEnabled, false)
     )
@@ -244,6 +248,7 @@ class Run extends Director {
     const { world } = this
     const client = world.clients[0]!
     world.internet.onFetch = this.watch.tracer.onFetch
+    world.internet.onResponse = this.outages.onResponse
     yield* world.advance(runMaxMs, () => client.isDone)
     if (!world.hasFailed && !client.isDone)
       world.recordViolation("Stalled", "setup or an invariant never finishes")
@@ -252,7 +257,7 @@ class Run extends Director {
   private readonly playAll = Effect.fnUntraced(
     { self: this },
     function* (this: Run) {
-      const { memory, options, plan, sharing, watch, world } = this
+      const { memory, options, outages, plan, sharing, watch, world } = this
       const node = world.nodes[0]!
       this.problem = findProblem(node, plan, options)
       if (this.problem !== undefined) return
@@ -262,7 +267,7 @@ class Run extends Director {
       if (options.signOut && !accounts)
         return void (this.problem = "the signOut option requires the signUp option")
       const player = new Player(
-        { world, options, client, memory, calls, sharing, watch, accounts },
+        { world, options, client, memory, calls, sharing, watch, outages, accounts },
         this.restless
       )
       const { oracle } = player
@@ -289,9 +294,7 @@ class Run extends Director {
       // One gateway in two seeds is enough, and a single node is the cheaper.
       if (plan.steps === undefined && plan.nodes === 1) yield* this.tryRoutes(player)
       if (this.idleMs !== undefined) {
-        yield* player.changes
-        yield* Effect.sleep(this.idleMs + idleMarginMs)
-        this.changedWhileIdle = (yield* player.changes).map(({ collection }) => collection)
+        this.changedWhileIdle = yield* oracle.writtenWithin(this.idleMs + idleMarginMs)
         return
       }
       yield* oracle.checkLiveResults
@@ -322,11 +325,13 @@ class Run extends Director {
       .pipe(Effect.andThen(player.oracle.catchUp), Effect.andThen(player.oracle.changes(setupId)))
   }
 
-  private readonly onEnd: OnEnd = (name, failure) => {
+  private readonly onEnd: OnEnd = (name, failure, result) => {
     const service = this.world.nodes[0]!.cloud.services!.get(name)!
     // A stream that a fault holds up is cut off, which is no success.
     if (!failure && Parts.of(service).output && hasFaults(this.steps.at(-1)!)) return
     this.count(Coverage.ofCall(name, failure))
+    if (!failure && returnsData(service) && !Coverage.hasData(result))
+      this.count(Coverage.ofEmptyResult(name))
     if (failure === undefined || this.steps.some(hasFaults)) return
     const violation = judgeError(service, failure.error, this.options.mayWait ?? [])
     const isNoted = violation?.rule === "Defect" && this.sharedKeys.has(name)

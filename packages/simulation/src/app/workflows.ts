@@ -3,20 +3,19 @@
  *
  * Idle simulated time is costly, so a long sleep is reached by setting all wall clocks ahead. Only work that exists
  * at the start is awaited: a cron job would start more for ever.
- *
- * **Gotchas**: the handlers of the operator's services are called directly, because `database: "nodes"` closes them
- * to clients. So call this only while no fault touches the node.
+ * Call this only while no fault touches the node; see `operator.ts`.
  */
 import * as Consumers from "@distri/core/cloud/ConsumerServices"
-import type { JobState, Run, RunDetail } from "@distri/core/cloud/workflows/Work"
+import type { Job, JobState, Run, RunDetail } from "@distri/core/cloud/workflows/Work"
 import * as Workflows from "@distri/core/cloud/workflows/WorkflowServices"
-import { Database } from "@distri/core/database/node/Database"
+import type { Database } from "@distri/core/database/node/Database"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
-import * as Layer from "effect/Layer"
 import type * as Rpc from "effect/rpc/Rpc"
-import type * as RpcGroup from "effect/rpc/RpcGroup"
-import * as Schedule from "effect/Schedule"
+import { JobWait, type PendingJob, pollMs } from "./JobWait.ts"
+import { type Ask, operatorOf, patienceMs } from "./operator.ts"
+import { activeSchedules } from "./schedules.ts"
+import { avoidBacklog, awaitIdle, wakeSchedules } from "./skips.ts"
 
 export interface Options {
   /** Of a node that runs. */
@@ -25,6 +24,10 @@ export interface Options {
   readonly skipAhead: (ms: number) => void
   /** The workflows that may wait for ever. */
   readonly mayWait: ReadonlyArray<string>
+  /** Whether a job may fail permanently, because a server that it calls is unavailable. */
+  readonly hasHitOutage?: (queue: string, id: string) => boolean
+  /** Called if delayed jobs cannot be reached, because others are always running. */
+  readonly onCutShort?: () => void
 }
 
 type MayNotSkip = Omit<Options, "skipAhead"> & Partial<Options>
@@ -41,13 +44,8 @@ export interface Problem {
   readonly cure: string
 }
 
-const pollMs = 500
-/** Longer than the default lease, after which the shards of a lost node move. */
-const patienceMs = 30_000
 /** A replay of a held run, or a signal on its way, needs this long to show. */
 const quietMs = 2000
-/** The default. A running job is due again when it ends. */
-const leaseMs = 10_000
 const skipsMax = 24
 const totalMs = 300_000
 /** So many sleeping runs decide how far one skip goes. */
@@ -78,32 +76,30 @@ export const finishWork = Effect.fnUntraced(function* (options: MayNotSkip) {
   return [...ofRunners, ...(yield* stuckConsumers(ask))]
 }, Effect.scoped)
 
-/**
- * Sets the clocks ahead until the jobs that are delayed or rate-limited now have ended, with their retries and the jobs that they
- * start at once (SIM51). Not while one may run, whose lease would end by that.
- */
+/** Sets the clocks ahead, by at most `withinMs`, until the delayed jobs have ended; see `JobWait.ts`. */
 export const runDelayedJobs = Effect.fnUntraced(
-  function* ({ database, skipAhead }: Options) {
+  function* (options: Options, withinMs?: number) {
+    const { database, onCutShort, skipAhead } = options
     const ask = yield* operatorOf(database)
-    const awaited = new Set((yield* listJobs(ask, "pending")).map(({ id }) => id))
-    let [seen, stillMs] = ["", 0]
+    const wait = new JobWait(withinMs)
+    let wasDone = false
     for (let ms = 0; ms < totalMs / 2; ms += pollMs) {
+      const pending = yield* listJobs(ask, "pending")
       const nowMs = yield* Clock.currentTimeMillis
-      const jobs = (yield* listJobs(ask, "pending"))
-        .map(({ at, waitsUntil = at, ...job }) => ({ ...job, inMs: waitsUntil.getTime() - nowMs }))
-        .filter(({ attempts, id, inMs }) => awaited.has(id) || attempts > 0 || inMs <= 0)
-      const states = jobs.map(({ attempts, id, inMs }) => [id, attempts, inMs > 0]).join()
-      ;[seen, stillMs] = [states, states === seen ? stillMs + pollMs : 0]
-      // A job stays due if it has no consumer, or waits for another of its key.
-      const isBusy = jobs.some(({ attempts, cause, inMs }) =>
-        inMs <= 0 ? stillMs < leaseMs : attempts > 0 && (cause === undefined || inMs <= leaseMs)
-      )
-      if (!isBusy) {
-        const delays = jobs.map(({ inMs }) => inMs).filter((inMs) => inMs > 0)
-        const problem = firstOf(yield* endedBadly(ask))
-        if (problem !== undefined || delays.length === 0) return problem
-        const horizonMs = 2 * Math.min(...delays) + 60_000
-        skipAhead(Math.max(...delays.filter((inMs) => inMs <= horizonMs)))
+      const jobs = pending.map((job) => pendingOf(job, nowMs, options))
+      const decision = wait.decide(jobs, activeSchedules(database.host!.current(), nowMs))
+      if (decision._tag !== "Busy") {
+        const problem = firstOf(yield* endedBadly(ask, options))
+        if (problem !== undefined) return problem
+        if (decision._tag === "Skip") yield* avoidBacklog(ask, database, decision.ms)
+        const changes = yield* awaitIdle(database)
+        if (changes === undefined) return void (decision._tag === "Skip" && onCutShort?.())
+        if (decision._tag === "Skip") {
+          skipAhead(decision.ms)
+          yield* wakeSchedules(database)
+        } else if (changes === 0 || wasDone) return undefined
+        // The last recurring jobs may have failed, or started others.
+        wasDone = decision._tag === "Done"
       }
       yield* Effect.sleep(pollMs)
     }
@@ -114,32 +110,13 @@ export const runDelayedJobs = Effect.fnUntraced(
   Effect.scoped
 )
 
-const services = Workflows.WorkflowServices.merge(Consumers.ConsumerServices)
-type Services = RpcGroup.Rpcs<typeof services>
-type Ask = <S extends Services>(
-  service: S,
-  payload: Rpc.Payload<S>
-) => Effect.Effect<Rpc.Success<S>, Rpc.Error<S>>
-
-const operatorOf = Effect.fnUntraced(function* (database: Database["Service"]) {
-  const handlers = yield* Layer.merge(Workflows.layer, Consumers.layer("check")).pipe(
-    Layer.provide(Layer.succeed(Database, database)),
-    Layer.fresh,
-    Layer.build
-  )
-  const ask = (service: Services, payload: unknown) =>
-    services.accessHandler(service._tag).pipe(
-      Effect.flatMap((handler) => handler(payload as never, {} as never) as Effect.Effect<unknown>),
-      Effect.provideContext(handlers),
-      // A handler redirects by a defect while its node is not yet a runner, or has no leader.
-      Effect.map(Effect.succeed),
-      Effect.catch((error) => Effect.succeed(Effect.fail(error))),
-      Effect.catchDefect(Effect.fail),
-      Effect.retry({ schedule: Schedule.spaced(pollMs), times: patienceMs / pollMs }),
-      Effect.orDie,
-      Effect.flatten
-    )
-  return ask as unknown as Ask
+const pendingOf = (job: Job, nowMs: number, { hasHitOutage }: Options): PendingJob => ({
+  ...job,
+  atMs: job.at.getTime(),
+  inMs: (job.waitsUntil ?? job.at).getTime() - nowMs,
+  hasFailed: job.cause !== undefined,
+  hasHitOutage: hasHitOutage?.(job.queue, job.id) === true,
+  isRunning: job.isRunning === true
 })
 
 const listRuns = Effect.fnUntraced(function* (
@@ -181,13 +158,14 @@ const lastWakeMs = Effect.fnUntraced(function* (ask: Ask, runs: ReadonlyArray<Ru
 
 const monotonicMs = Effect.map(Clock.monotonicTimeNanos, (nanos) => Number(nanos / 1_000_000n))
 
-const finishRuns = Effect.fnUntraced(function* (ask: Ask, { mayWait, skipAhead }: MayNotSkip) {
+const finishRuns = Effect.fnUntraced(function* (ask: Ask, options: MayNotSkip) {
+  const { database, mayWait, skipAhead } = options
   const listOpen = listRuns(ask, { states: ["running", "suspended", "waiting", "set-aside"] })
   let open = yield* listOpen
   const awaited = new Set(open.map(keyOf))
   const problems = new Map<string, Problem>()
   // Also before each skip, after which `keepFinished` deletes what has ended.
-  const noteEnded = Effect.map(endedBadly(ask), (all) =>
+  const noteEnded = Effect.map(endedBadly(ask, options), (all) =>
     all.forEach((each) => problems.set(`${each.of}/${each.id}`, each))
   )
   const startMs = yield* monotonicMs
@@ -207,8 +185,10 @@ const finishRuns = Effect.fnUntraced(function* (ask: Ask, { mayWait, skipAhead }
       const aheadMs = wakeMs - (yield* Clock.currentTimeMillis)
       if (aheadMs > 0) {
         yield* noteEnded
+        yield* avoidBacklog(ask, database, aheadMs)
+        yield* awaitIdle(database)
         skipAhead(aheadMs)
-        ;[changedMs, skips, isWaking] = [nowMs, skips + 1, true]
+        ;[changedMs, skips, isWaking] = [yield* monotonicMs, skips + 1, true]
       } else isWaking = wakeMs > 0
       const mayStay = ({ state, workflow }: Run) =>
         state !== "suspended" || mayWait.includes(workflow)
@@ -251,7 +231,7 @@ const stuckRun = Effect.fnUntraced(function* (ask: Ask, run: Run, showsSteps: bo
 })
 
 /** The runs that have ended in a defect, and the jobs that have used up their attempts or lack a user (SIM52). */
-const endedBadly = Effect.fnUntraced(function* (ask: Ask) {
+const endedBadly = Effect.fnUntraced(function* (ask: Ask, { hasHitOutage }: MayNotSkip) {
   const problems: Array<Problem> = []
   for (const run of yield* listRuns(ask, { states: ["failed"] })) {
     if (run.isDefect !== true) continue
@@ -267,7 +247,9 @@ const endedBadly = Effect.fnUntraced(function* (ask: Ask) {
     })
   }
   const cure = "Fix the job's handler, or raise maxAttempts: a crash also counts as an attempt."
-  const failed = yield* jobsIn(ask, "failed", "JobFailed", "failed permanently", cure)
+  const failed = (yield* listJobs(ask, "failed"))
+    .filter(({ id, queue }) => !hasHitOutage?.(queue, id))
+    .map(problemOfJob("JobFailed", "failed permanently", cure))
   const retried = yield* jobsIn(
     ask,
     "pending",
@@ -289,16 +271,18 @@ const listJobs = Effect.fnUntraced(function* (ask: Ask, state: JobState) {
 })
 
 const jobsIn = (ask: Ask, state: JobState, rule: Problem["rule"], what: string, cure: string) =>
-  Effect.map(listJobs(ask, state), (jobs) =>
-    jobs.map(({ cause, id, queue }): Problem => ({
-      rule,
-      of: `a job of the queue ${queue}`,
-      id,
-      what,
-      cause,
-      cure
-    }))
-  )
+  Effect.map(listJobs(ask, state), (jobs) => jobs.map(problemOfJob(rule, what, cure)))
+
+const problemOfJob =
+  (rule: Problem["rule"], what: string, cure: string) =>
+  ({ cause, id, queue }: Job): Problem => ({
+    rule,
+    of: `a job of the queue ${queue}`,
+    id,
+    what,
+    cause,
+    cure
+  })
 
 const heldWork = Effect.fnUntraced(function* (ask: Ask) {
   const what = "cannot be decoded, so it is waiting"

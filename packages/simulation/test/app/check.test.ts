@@ -133,6 +133,31 @@ describe("Sim.check", () => {
     })
   )
 
+  long(it.effect)("[SIM38] does not blame a read for a write that other work undoes later", () =>
+    Effect.gen(function* () {
+      // After the first cart, it adds a second one, and deletes that again.
+      const flicker = Effect.gen(function* () {
+        const { add, count, delete: remove } = yield* carts
+        yield* Effect.repeat(Effect.delay(count(), 10), { until: (total) => total > 0 })
+        const { id } = yield* Effect.delay(add({ owner: "", items: 0 }), 200)
+        yield* Effect.delay(remove(id), 600)
+        flickers += 1
+      })
+      let flickers = 0
+      const app = shop({ peek: Peek.toLayer(() => Effect.delay(Effect.succeed(0), 450)) })
+      const steps = [
+        { call: "Open", user: { id: "ada" } },
+        { call: "Peek", payload: { cartId: "a" } }
+      ]
+      const { coverage } = yield* Sim.check(
+        (node) => Layer.provideMerge(Layer.effectDiscard(Effect.forkScoped(flicker)), app(node)),
+        { replay: { seed: 1, nodes: 1, steps } }
+      )
+      assert.isAbove(flickers, 0)
+      assert.deepStrictEqual(coverage["Peek"], { succeeded: 1 })
+    })
+  )
+
   long(it.effect)(
     "[SIM39] finds a keyed call whose retry writes again, or gives another result",
     () =>

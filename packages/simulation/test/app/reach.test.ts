@@ -1,13 +1,15 @@
 /** What the check draws. One seed without faults serves most tests. */
 import { date } from "@distri/store/value/Compare"
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, Schema } from "effect"
+import { Array as Arr, Effect, Schema } from "effect"
 import { checkSeed } from "../../src/app/check.ts"
 import type { CheckOptions, SuccessfulCall } from "../../src/app/CheckOptions.ts"
 import * as Coverage from "../../src/app/Coverage.ts"
 import { withExamples } from "../../src/app/examples.ts"
+import { withActiveFlags, withPrivateFlags } from "../../src/app/flags.ts"
 import { Memory } from "../../src/app/Memory.ts"
-import { callsOf } from "../../src/app/Script.ts"
+import { withOptionals } from "../../src/app/optionals.ts"
+import { callsOf, type Step } from "../../src/app/Script.ts"
 import { Random } from "../../src/random/Random.ts"
 import { clinic, Refused, services, signUp } from "./clinic.ts"
 
@@ -60,7 +62,11 @@ describe("Sim.check", () => {
 
   it("[SIM62] gives two tenants documents of each kind, with texts of their own", async () => {
     const { successesOf } = await seed()
-    const first = [...successesOf("AddRoom"), ...successesOf("Visit")]
+    // A seed also repeats calls on purpose.
+    const first = Arr.dedupeWith(
+      [...successesOf("AddRoom"), ...successesOf("Visit")],
+      (a, b) => JSON.stringify(a.payload) === JSON.stringify(b.payload)
+    )
     const [north, south] = ["north", "south"].map((id) => {
       const isOurs = ({ payload }: SuccessfulCall<any>) => payload.clinicId === id
       assert.isTrue(successesOf("Visit").some(isOurs), id)
@@ -79,12 +85,12 @@ describe("Sim.check", () => {
 
   it("[SIM64] destroys a tenant only late, although that service is listed first", async () => {
     const { steps } = await seed()
-    assert.isTrue(steps.some((step) => "wait" in step))
+    assert.isTrue(steps.some(isFullWait))
   })
 
   it("[SIM65] repeats a write without a user under a new key, also after a pause", async () => {
     const { steps } = await seed()
-    const pause = steps.findIndex((step) => "wait" in step)
+    const pause = steps.findIndex(isFullWait)
     const paidIn = (part: typeof steps) =>
       part.flatMap(callsOf).filter(({ call }) => call === "Paid")
     const [again] = paidIn(steps.slice(pause + 1, pause + 4))
@@ -97,6 +103,52 @@ describe("Sim.check", () => {
       earlier.map(({ id }) => id),
       again!.id
     )
+  })
+
+  it("[SIM80] adds optional fields, and sets flags so that a document is active and public", () => {
+    const { Boolean: Flag, optionalKey, Struct } = Schema
+    const spec = Struct({
+      url: optionalKey(Schema.Literal("a")),
+      isPaused: Flag,
+      isPublic: Flag,
+      other: Flag
+    })
+    const [schema, random] = [Struct({ spec }), new Random(1, "")]
+    const drawn = { spec: { isPaused: true, isPublic: false, other: true } }
+    assert.deepStrictEqual(
+      withActiveFlags(schema, withOptionals(schema, drawn, random, 1), random, 1),
+      {
+        spec: { url: "a", isPaused: false, isPublic: true, other: true }
+      }
+    )
+    const exclusive = spec.check(Schema.makeFilter(({ url }) => url === undefined))
+    assert.deepStrictEqual(withOptionals(exclusive, drawn.spec, random, 1), drawn.spec)
+  })
+
+  it("[SIM84] makes the flags of an imitated call private", () => {
+    const flags = { isPublic: true, isDraft: false, isEnabled: true }
+    assert.deepStrictEqual(withPrivateFlags(flags), {
+      isPublic: false,
+      isDraft: true,
+      isEnabled: true
+    })
+  })
+
+  it("[SIM83] names the reads whose results were all empty", () => {
+    const empties = [null, [], { documents: [], total: 0, next: "" }, false]
+    assert.deepStrictEqual([...empties, [{ n: 1 }]].map(Coverage.hasData), [
+      false,
+      false,
+      false,
+      false,
+      true
+    ])
+    const coverage = [
+      ...["Page", "Page", "List", "List"].map((service) => Coverage.ofCall(service, undefined)),
+      ...["Page", "Page", "List"].map(Coverage.ofEmptyResult)
+    ].reduce(Coverage.merge)
+    assert.match(Coverage.describe(coverage), /^4 of 4 calls.*\n.*never returned data.*: Page\n/)
+    assert.deepStrictEqual(Coverage.withoutHints(coverage)["Page"], { succeeded: 2 })
   })
 
   it("[SIM66] says what a service that never succeeds was told, lacks and waits for", () => {
@@ -118,6 +170,8 @@ describe("Sim.check", () => {
     assert.deepStrictEqual(reached["Visit"], { Refused: 1, succeeded: 1 })
   })
 })
+
+const isFullWait = (step: Step) => "wait" in step && step.withinMs === undefined
 
 const refusal = (service: string, message: string) =>
   Coverage.ofCall(service, { error: new Refused({ message }) })
