@@ -112,6 +112,18 @@ const disableTimeouts = (file: string) =>
       .replaceAll(/^(test\(".*", \{ timeout: )[\d_]+/gm, (_, start) => `${start}0`)
   )
 
+/** The corrected results that change a recorded program. `releases/README.md` gives the reason for each. */
+const corrections = [
+  {
+    file: "0.5.0/monitor/check.ts",
+    from: `"monitors.name"]`,
+    to: `"monitors.name", "states.status", "buckets"]`
+  }
+]
+
+const correct = (cwd: string, { file, from, to }: (typeof corrections)[number]) =>
+  fs.writeFileSync(join(cwd, file), fs.readFileSync(join(cwd, file), "utf8").replace(from, to))
+
 /** Copies the records into a project, and returns their checks. */
 const prepare = (effect: "recorded" | "newest") => {
   const cwd = project(effect)
@@ -122,6 +134,7 @@ const prepare = (effect: "recorded" | "newest") => {
     for (const file of fs.globSync(`${record}/*/*.test.ts`, { cwd }))
       disableTimeouts(join(cwd, file))
   }
+  for (const correction of corrections) correct(cwd, correction)
   // The supplement imports the record of 0.1.0 by this name.
   copy("0.1.0", "2026-12-27")
   return Object.entries(records)
