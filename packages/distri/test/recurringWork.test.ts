@@ -97,9 +97,10 @@ const app = App.make({
     Probes.consume(({ failures, name, orgId }) =>
       transact(function* () {
         runs.probes += 1
-        yield* asTheSystem(db(Results).add({ orgId, name: "down" }))
+        const { _id: monitorId } = yield* asTheSystem(db(Monitors).getOrFail(name))
+        yield* asTheSystem(db(Results).add({ orgId, monitorId, name: "down" }))
         if (failures === 3)
-          yield* asTheSystem(db(Incidents).add({ orgId, monitorId: name, name: `${name} is down` }))
+          yield* asTheSystem(db(Incidents).add({ orgId, monitorId, name: `${name} is down` }))
         yield* probeLater({ orgId, name, failures: failures + 1 })
       })
     ),
