@@ -1,6 +1,6 @@
 import { assert, it } from "@effect/vitest"
 import { Client } from "distri"
-import { TestCloud } from "distri/simulation"
+import { Sim, TestCloud } from "distri/simulation"
 import { Array, Effect } from "effect"
 import { app, batches, Edit, PlanReport, Teams } from "./schedules.ts"
 
@@ -20,12 +20,22 @@ it.effect("a caller can show why a schedule is invalid", () =>
 it.effect("120 jobs go out in three batches", () =>
   Effect.gen(function* () {
     const pageIds = Array.makeBy(120, (at) => `page-${at}`)
-    yield* (yield* Client).call(Edit, pageIds)
-    for (let step = 0; step < 200 && batches.flat().length < 120; step++) yield* Effect.sleep(100)
+    const edit = Effect.gen(function* () {
+      yield* (yield* Client).call(Edit, pageIds)
+      yield* Effect.sleep("6 seconds")
+    })
+    yield* Sim.run({
+      seed: 1,
+      nodes: 1,
+      clients: 1,
+      livenessPhase: "1 second",
+      node: ({ address }) => app.node({ listen: address }),
+      client: ({ nodes }) => Effect.provide(edit, Client.layer({ seeds: nodes }))
+    })
     assert.sameMembers(batches.flat(), pageIds)
     assert.deepEqual(
       batches.map(({ length }) => length),
       [50, 50, 20]
     )
-  }).pipe(Effect.provide(TestCloud.layer(app)))
+  })
 )
