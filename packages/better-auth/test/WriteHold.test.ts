@@ -1,4 +1,5 @@
 /** Accounts while a move to PostgreSQL holds the writes. */
+// @module-tag long
 import { assert } from "@effect/vitest"
 import { BetterAuth } from "../src/index.ts"
 import { bearer, emailAndPassword, live, Me, start } from "./program.ts"

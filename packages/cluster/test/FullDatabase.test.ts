@@ -1,8 +1,8 @@
+// @module-tag long
 import { Client, Collection, db, ListJobs, SummarizeWork } from "@distri/core"
 import { assert } from "@effect/vitest"
 import { Duration, Effect, Latch, Layer, Schema } from "effect"
 import { simulated } from "../../harness/simulated.ts"
-import { long } from "../../harness/tags.ts"
 import { checkpoint, CronJob, Queue, transact } from "../src/index.ts"
 import { eventually } from "./cloud.ts"
 import { inCronRun, inJob, inWorkflow, type Work } from "./places.ts"
@@ -31,15 +31,15 @@ for (const place of [inJob, inWorkflow])
 
 const addDirectly = Client.use((it) => it.collection(Notes).add({ text: "later" }))
 
-const writers: Array<[string, Work, typeof simulated, number, typeof Once?]> = [
-  ["transact", transact(() => Effect.asVoid(addNote)), simulated, 20],
-  ["the client", addDirectly, simulated, 20, Twice as never],
+const writers: Array<[string, Work, number, typeof Once?]> = [
+  ["transact", transact(() => Effect.asVoid(addNote)), 20],
+  ["the client", addDirectly, 20, Twice as never],
   // Longer than it waits for a database that does not answer.
-  ["checkpoint", checkpoint(addNote), long(simulated), 330]
+  ["checkpoint", checkpoint(addNote), 330]
 ]
 
-for (const [name, write, test, seconds, Jobs = Once] of writers)
-  test(`[FL5] a job that writes with ${name} waits for room, and says so`, () =>
+for (const [name, write, seconds, Jobs = Once] of writers)
+  simulated(`[FL5] a job that writes with ${name} waits for room, and says so`, () =>
     Effect.gen(function* () {
       const { deploy, logs, run } = yield* makeCloud({ maxBytes: 100_000 })
       const { call, collection } = yield* run(Client)
@@ -65,7 +65,8 @@ for (const [name, write, test, seconds, Jobs = Once] of writers)
       assert.deepEqual(after.jobs, { pending: 0, waiting: 0, completed: 2, failed: 0 })
       assert.isUndefined(after.waitsForRoom)
       assert.deepEqual(yield* run(written), ["later", "later"])
-    }))
+    })
+  )
 
 simulated("[FL5] a full database does not repeat a handler beyond its attempts", () =>
   Effect.gen(function* () {

@@ -1,4 +1,5 @@
 /** Schedules through deploys, changes of the clocks, and payloads that cannot run. */
+// @module-tag long
 import { Client, Database, ListSchedules, SteerSchedule } from "@distri/core"
 import { assert, it } from "@effect/vitest"
 import { Array, Clock, DateTime, Effect, Latch, Layer, Option, Schema } from "effect"

@@ -1,4 +1,5 @@
 /** Background work of each kind, while a move to PostgreSQL holds the writes. */
+// @module-tag long
 import { Client, Database, Topic } from "@distri/core"
 import { GetMove, SetMove } from "@distri/core/unstable/cloud/MoveServices"
 import { assert } from "@effect/vitest"
@@ -7,7 +8,6 @@ import { ClusterSchema, Entity, Singleton } from "effect/cluster"
 import { Rpc } from "effect/rpc"
 import { Activity } from "effect/workflow"
 import { simulated } from "../../harness/simulated.ts"
-import { long } from "../../harness/tags.ts"
 import { CronJob, Queue, transact } from "../src/index.ts"
 import { eventually } from "./cloud.ts"
 import { Flow, makeCloud, step, write, written } from "./runners.ts"
@@ -124,7 +124,7 @@ simulated.each([0.1, 0.8, 2, 60])(
 )
 
 for (const setup of [{ nodes: 3 }, { language: 3 }] as const)
-  long(simulated)(`[PG110] work goes on after a short hold, with ${JSON.stringify(setup)}`, () =>
+  simulated(`[PG110] work goes on after a short hold, with ${JSON.stringify(setup)}`, () =>
     Effect.gen(function* () {
       const { deploy, run } = yield* makeCloud({ ...setup, options })
       yield* deploy(program(1000))

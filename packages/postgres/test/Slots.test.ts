@@ -1,4 +1,5 @@
 /** Mutations that run one after the other during a streak. */
+// @module-tag long
 import { assert } from "@effect/vitest"
 import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"
@@ -12,7 +13,6 @@ import { keyOfRead } from "../../core/src/functions/mutations/hotKeys.ts"
 import * as SlotKey from "../../core/src/rpc/SlotKey.ts"
 import { bodyOf, Denied, items, many } from "../../core/test/functions/mutations.ts"
 import { withSharedServer } from "../../harness/postgres/sharedServer.ts"
-import { long } from "../../harness/tags.ts"
 import * as Engine from "../src/internal/engine.ts"
 import * as Groups from "../src/internal/groups.ts"
 import { PageCache } from "../src/internal/pageCache.ts"
@@ -60,7 +60,7 @@ function* addNext() {
 }
 
 for (const resident of [[], ["items"]])
-  long(test)(
+  test(
     `[PG86] mutations on one document run once each, and share commits, with resident [${resident}]`,
     inShop(
       function* (shop, { sql }) {
@@ -100,7 +100,7 @@ for (const [index, document] of [
   ["_id", { _id: "milk", count: 0 }],
   ["code", { count: 0, code: "m" }]
 ] as const) {
-  long(test)(
+  test(
     `[PG87] a handler catches the duplicate of a wrongly guessed ${index}, which is then not guessed again`,
     inShop(function* (shop) {
       yield* beginStreak(shop, [milk, { _id: "oat", count: 0, code: "o" }])
@@ -116,7 +116,7 @@ for (const [index, document] of [
     })
   )
 
-  long(test)(
+  test(
     `[PG87] a failure that follows from a wrongly guessed ${index} is no outcome, also after a pause`,
     inShop(function* (shop) {
       yield* beginStreak(shop, [milk])
@@ -136,7 +136,7 @@ for (const [index, document] of [
   )
 }
 
-long(test)(
+test(
   "[PG87] an upsert does not guess that the unique key of its own document is free",
   inShop(function* (shop) {
     yield* beginStreak(shop, [milk])
@@ -146,7 +146,7 @@ long(test)(
   })
 )
 
-long(test)(
+test(
   "[PG87] a key that has an outcome takes effect once, also if both of its calls pass the first check",
   inShop(function* (shop) {
     yield* beginStreak(shop)
@@ -173,7 +173,7 @@ long(test)(
   })
 )
 
-long(test)(
+test(
   "[PG87] calls that are sent again fail one commit, not one each",
   inShop(function* (shop) {
     yield* beginStreak(shop)
@@ -207,7 +207,7 @@ test(
   })
 )
 
-long(test)(
+test(
   "[PG87] after a wrong guess, a mutation with a generated id still commits in a slot",
   inShop(function* (shop) {
     yield* beginStreak(shop, [milk])
@@ -218,7 +218,7 @@ long(test)(
   })
 )
 
-long(test)(
+test(
   "[PG88] a mutation that loads on an idle node runs once",
   inShop(function* (shop) {
     yield* beginStreak(shop, [milk])
@@ -237,7 +237,7 @@ for (const [cause, endSlot] of [
   ["the streak ends", () => Effect.sync(() => vi.setSystemTime(Date.now() + 1500))],
   ["another kind of commit comes first", ({ stored }: Shop) => stored.add({ count: 0 })]
 ] as const)
-  long(test)(
+  test(
     `[PG88] a mutation runs once if ${cause} while it loads`,
     inShop(function* (shop) {
       yield* beginStreak(shop, [milk])
@@ -249,7 +249,7 @@ for (const [cause, endSlot] of [
     })
   )
 
-long(test)(
+test(
   "[PG88] a service that reads a new key in each run stops asking for slots",
   inShop(function* (shop) {
     yield* beginStreak(shop)
@@ -265,7 +265,7 @@ long(test)(
   })
 )
 
-long(test)(
+test(
   "[PG88] a mutation that loads queues behind the call that has a turn for its search",
   inShop(function* (shop) {
     yield* beginStreak(shop, [milk])
@@ -294,7 +294,7 @@ function* take() {
   return Option.getOrThrow(taken)._id
 }
 
-long(test)(
+test(
   "[PG89] a queue's head stays in the cache while its collection changes",
   inShop(function* (shop) {
     const codes = Arr.range(100, 139).map(String)
@@ -310,7 +310,7 @@ long(test)(
   })
 )
 
-long(test)(
+test(
   "[PG90] a write that checks many unique keys reads ahead for only a few",
   inShop(function* (shop) {
     yield* beginStreak(shop, [milk])
@@ -327,7 +327,7 @@ long(test)(
   })
 )
 
-long(test)("[PG86] an engine that has stopped offers no slots", function* ({ url }) {
+test("[PG86] an engine that has stopped offers no slots", function* ({ url }) {
   vi.useFakeTimers({ toFake: ["Date"] })
   onTestFinished(() => void vi.useRealTimers())
   const { commit, slots } = yield* Engine.make(
@@ -348,7 +348,7 @@ long(test)("[PG86] an engine that has stopped offers no slots", function* ({ url
 })
 
 for (const seed of Arr.range(1, Number(process.env["RUNS"] ?? 2)))
-  long(test)(
+  test(
     `[PG86] [PG87] [PG88] [PG89] random mutations end as in a serial order, seed ${seed}`,
     inShop(function* (shop, { url }) {
       yield* checkSlots(shop, url, seed)
@@ -356,7 +356,7 @@ for (const seed of Arr.range(1, Number(process.env["RUNS"] ?? 2)))
     })
   )
 
-long(test)(
+test(
   "[PG87] the random mutations find a commit that does not verify its unique keys",
   inShop(function* (shop, { url }) {
     const { probe } = Table.prototype

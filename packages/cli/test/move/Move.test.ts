@@ -1,4 +1,5 @@
 /** The hold on writes, and the steps of `distri engine move`, with a destination in memory. */
+// @module-tag long
 import { Backup, Client, Collection, Disk, TakeBackup } from "@distri/core"
 import { Extension } from "@distri/core/cloud/Extension"
 import { Execute } from "@distri/core/database/protocol/DocumentServices"
@@ -21,7 +22,6 @@ import { clientAs, cloudKey, keyOf, nothing } from "../../../harness/callers.ts"
 import { address, Base, startClient, startNode } from "../../../harness/cloud.ts"
 import { makeNetwork } from "../../../harness/network.ts"
 import { simulated } from "../../../harness/simulated.ts"
-import { long } from "../../../harness/tags.ts"
 import { DiskImage } from "../../../simulation/src/disk/DiskImage.ts"
 import * as SimDisk from "../../../simulation/src/disk/SimDisk.ts"
 import * as Steps from "../../src/move/steps.ts"
@@ -104,7 +104,7 @@ simulated("[PG100] the old cloud restarts without delay, and still refuses write
 )
 
 for (const setMoves of [0, 1, 2])
-  long(test)(
+  test(
     `[PG101] the copy has every acknowledged write if the leader crashes after ${setMoves} changes of the hold`,
     function* ({ client, leader, run }) {
       const acknowledged: Array<string> = []
@@ -189,7 +189,7 @@ simulated("[PG102] a node of an earlier release prevents a move, and cancels a r
   }).pipe(Effect.scoped, Effect.provide(Base))
 )
 
-long(test)("[PG103] a move is killed before and after each of its messages", function* () {
+test("[PG103] a move is killed before and after each of its messages", function* () {
   const seen = yield* checkKills(inMemory(), "move")
   const changes = seen.filter((line, at) => line.split(": ")[1] !== seen[at - 1]?.split(": ")[1])
   assert.deepStrictEqual(changes, [

@@ -1,3 +1,4 @@
+// @module-tag long
 import { assert } from "@effect/vitest"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"

@@ -1,3 +1,4 @@
+// @module-tag long
 import { assert, it, onTestFinished } from "@effect/vitest"
 import { parsePath } from "@distri/store/filter/Path"
 import { rowsOf } from "@distri/store/unstable/vector/blocks"

@@ -115,7 +115,7 @@ const simulate = Effect.fnUntraced(function* (cloud: Cloud, pick: Pick, hasSeria
 })
 
 for (let seed = 0; seed < Number(process.env["RUNS"] ?? 12); seed += 1)
-  tagged(seed < 2 ? [] : tagsOfSeed(seed - 2), test)(
+  tagged(tagsOfSeed(Math.max(0, seed - 2)), test)(
     `[FN66] pausing and serial mutations on busy documents keep their bounds, seed ${seed}`,
     function* (cloud) {
       const random = yield* Random.withSeed(Random.Random, seed)

@@ -1,4 +1,5 @@
 /** How a bound comes into force and ends: deploys, rollbacks, restores, and a full database. */
+// @module-tag long
 import { assert } from "@effect/vitest"
 import { Effect, Schema, SubscriptionRef } from "effect"
 import { address } from "../../../harness/cloud.ts"

@@ -1,4 +1,5 @@
 /** Triggers. The command line has its tests in `cli`, with the model test of all entry points. */
+// @module-tag long
 import { date } from "@distri/store/value/Compare"
 import { assert, it } from "@effect/vitest"
 import { type Context, DateTime, Effect, Layer, Option, Schedule, Schema, Stream } from "effect"

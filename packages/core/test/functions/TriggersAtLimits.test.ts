@@ -1,4 +1,5 @@
 /** Deletes whose triggers meet the limits of a mutation, or of the database. */
+// @module-tag long
 import { assert } from "@effect/vitest"
 import { Effect, type Layer, Option } from "effect"
 import { Clerks, keepTotal, orderOptions, Shops, Totals } from "../../../harness/orders.ts"

@@ -1,4 +1,5 @@
 /** Deploys that add, change or remove a trigger. */
+// @module-tag long
 import { assert } from "@effect/vitest"
 import { Effect, Option, Schedule, Schema, SubscriptionRef } from "effect"
 import { address } from "../../../harness/cloud.ts"
