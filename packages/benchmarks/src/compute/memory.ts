@@ -3,17 +3,12 @@
  *
  * They are JavaScript and import the built package, because type stripping would load a compiler into each thread.
  */
-import { execFileSync } from "node:child_process"
-import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs"
+import { readFileSync } from "node:fs"
 import { join } from "node:path"
 import { setTimeout as sleep } from "node:timers/promises"
 import type { Contender } from "../Benchmark.ts"
+import { makeBuiltProject, reportMemory } from "../builtProject.ts"
 import * as Programs from "../programs.ts"
-
-const reportMemory = `
-    process.on("message", () => process.send(process.memoryUsage.rss()))
-    process.on("disconnect", () => process.exit())
-    process.send("ready")`
 
 const files = {
   "handlers.mjs": `
@@ -41,24 +36,12 @@ const files = {
     ${reportMemory}`
 }
 
-/** The build does nothing if `dist` is up to date. */
-const makeProject = () => {
-  const root = join(import.meta.dirname, "../../../..")
-  execFileSync(process.execPath, ["scripts/makeDist.js"], { cwd: root, stdio: "inherit" })
-  const folder = Programs.makeTempFolder("compute", "disk")
-  mkdirSync(join(folder, "node_modules"))
-  symlinkSync(root, join(folder, "node_modules/distri"))
-  symlinkSync(join(root, "node_modules/effect"), join(folder, "node_modules/effect"))
-  for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text)
-  return folder
-}
-
 /** Without the code of Node.js, which all processes share. */
 const privateBytesOf = (pid: number) =>
   1024 * Number(/RssAnon:\s*(\d+)/.exec(readFileSync(`/proc/${pid}/status`, "utf8"))![1])
 
 export const connect: Contender["connect"] = async () => {
-  const main = join(makeProject(), new URL(import.meta.url).searchParams.get("main")!)
+  const main = join(makeBuiltProject(files), new URL(import.meta.url).searchParams.get("main")!)
   return async ({ durationMs, inFlight: more }) => {
     const bytesWith = async (threads: number) => {
       const { ask, child } = await Programs.startScript(`${threads} threads`, [

@@ -1,6 +1,6 @@
 /** Defines the benchmarks for the CPU and memory usage of idle clients and nodes, with default settings. */
 import { type Benchmark, type MeasuredRun, type Metric, contenderUrl } from "../Benchmark.ts"
-import { nodesCpuUs } from "../metrics.ts"
+import { extraMetric, nodesCpuUs } from "../metrics.ts"
 
 export interface Options {
   readonly clients: number
@@ -39,6 +39,19 @@ export const idle = ({ clients, windowMs }: Options): Benchmark => ({
   ]),
   contenders: [["distri", contenderUrl(import.meta.url, "distri")]]
 })
+
+export const emptyNode: Benchmark = {
+  name: "empty-node",
+  title: "The start of a node without services or data, with the built package",
+  loadLabel: "node",
+  loads: [1],
+  durationMs: 2000,
+  metrics: [extraMetric("startMs", "start, ms", "less"), extraMetric("megabytes", "MB", "less")],
+  contenders: [
+    ["distri, new data folder", contenderUrl(import.meta.url, "empty", { main: "node.mjs" })],
+    ["process with effect", contenderUrl(import.meta.url, "empty", { main: "plain.mjs" })]
+  ]
+}
 
 /** During the first minute, V8 is still compiling code and collecting the garbage from startup. */
 export const warmUpMs = 60_000
