@@ -3,7 +3,8 @@
  *
  * Log time can leap ahead after a change of leader (RL18), so the difference of two log times can exceed the time that
  * has really passed. A limit must not end early by that. So an age is measured on this node's monotonic clock, from
- * when it saw the entry. Log time decides only with a margin, as for the entries from before this node's start.
+ * when it saw the entry. Log time decides only with a margin, as for the entries from before this node's start, and
+ * without what it has gained by running at double speed.
  */
 import type { FunctionHost } from "@distri/core/database/node/FunctionHost"
 import type * as Clock from "effect/Clock"
@@ -20,6 +21,9 @@ export class LogClock {
   /** When this node saw the latest claims, by their log time. It saw all others before `forgottenMs`. */
   private readonly seen = new Map<number, number>()
   private forgottenMs: number
+  /** What log time has gained on the monotonic clock while it was catching up with the wall clock. */
+  private gainedMs = 0
+  private isCatchingUp = false
 
   constructor(host: FunctionHost, clock: Clock.Clock, onLeap: () => void) {
     this.clock = clock
@@ -29,7 +33,13 @@ export class LogClock {
       if (time === this.last.time) return
       const before = this.last
       this.last = { time, seenMs: this.monotonicMs() }
-      if (time - before.time > this.last.seenMs - before.seenMs + leapMinMs) onLeap()
+      const elapsedMs = this.last.seenMs - before.seenMs
+      const gainMs = time - before.time - elapsedMs
+      // A larger gain is a leap, a suspend of the machine, or a replay of older entries.
+      if (this.isCatchingUp)
+        this.gainedMs = Math.max(0, this.gainedMs + Math.min(gainMs, elapsedMs))
+      this.isCatchingUp = clock.currentTimeMillisUnsafe() - time > leapMaxMs
+      if (gainMs > leapMinMs) onLeap()
     })
   }
 
@@ -44,7 +54,8 @@ export class LogClock {
 
   /** The least time that has passed since the log time `at`, which this node saw at `seenMs` or earlier. */
   ageOf(at: number, seenMs = this.seen.get(at) ?? this.forgottenMs): number {
-    return Math.max(this.monotonicMs() - seenMs, this.now() - at - leapMaxMs)
+    const elapsedMs = this.monotonicMs() - seenMs
+    return Math.max(elapsedMs, this.now() - at - leapMaxMs - Math.min(this.gainedMs, elapsedMs))
   }
 
   noteSeen(at: number): void {
