@@ -15,8 +15,12 @@ interface Parts {
 interface Start {
   readonly attempt: Attempt
   readonly atMs: number
+  readonly logTimeMs: number | undefined
   hasEnded: boolean
 }
+
+/** The most that log time gains at once (RL18). It gains more only while it catches up with a skip of the check. */
+const leapMaxMs = 5000
 
 export class QueueLimits {
   private readonly parts: Parts
@@ -27,7 +31,8 @@ export class QueueLimits {
   }
 
   readonly witness = (attempt: Attempt): (() => void) => {
-    const start = { attempt, atMs: this.parts.nowMs(), hasEnded: false }
+    const { nowMs, state } = this.parts
+    const start = { attempt, atMs: nowMs(), logTimeMs: state()?.time, hasEnded: false }
     this.starts.push(start)
     const { group, groupLimits, limits, queue } = attempt
     const ofQueue = this.starts.filter((each) => each.attempt.queue === queue)
@@ -52,7 +57,10 @@ export class QueueLimits {
     if (running > (limits.running ?? Infinity))
       fail(`runs ${running} jobs at once, but its limit is ${limits.running}`)
     for (const { jobs, perMs } of limits.rates) {
-      const count = starts.filter(({ atMs }) => nowMs() - atMs < perMs).length
+      const count = starts.filter(({ atMs, logTimeMs }) => {
+        const logAgeMs = now === undefined || logTimeMs === undefined ? 0 : now.time - logTimeMs
+        return nowMs() - atMs < perMs && logAgeMs < perMs + leapMaxMs
+      }).length
       if (count > jobs) fail(`has started ${count} jobs in ${perMs} ms, but its limit is ${jobs}`)
     }
   }
