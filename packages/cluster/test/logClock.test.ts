@@ -4,7 +4,7 @@ import { LogClock } from "../src/internal/jobs/logClock.ts"
 /** A node whose log time starts `lagMs` behind its wall clock. */
 const makeNode = (lagMs: number) => {
   const now = { monotonicMs: 0, wallMs: 1_000_000_000, time: 1_000_000_000 - lagMs }
-  let onState = (_: { time: number }) => {}
+  let onState: (state: { time: number }) => void
   const clock = new LogClock(
     { current: () => now, onState: (listener: typeof onState) => (onState = listener) } as never,
     {
