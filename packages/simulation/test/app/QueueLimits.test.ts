@@ -17,7 +17,7 @@ const violationsAt = (logAgeMs: number) => {
   let [nowMs, time, violations] = [0, 0, 0]
   const limits = new QueueLimits({
     nowMs: () => nowMs,
-    state: () => ({ ...empty, time }),
+    state: () => ({ ...empty, time: time as typeof empty.time }),
     report: () => void (violations += 1)
   })
   limits.witness(attempt)()
