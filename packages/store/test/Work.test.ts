@@ -54,6 +54,39 @@ it.each<[string, Omit<Query, "collection">]>([
   assert.lengthOf((portion as Reader.PageRead).page.found, 20)
 })
 
+it.each<[string, (list: Array<string>) => Op, passes: number]>([
+  ["an insert", (list) => add("new", { list }), 2],
+  ["a batch of inserts", (list) => batch(add("1", { list }), add("2", { list })), 4],
+  ["a replacement", (list) => update("old", { replace: { list } }), 2],
+  ["an update", () => update("old", { inc: { n: 1 } }), 3]
+])("[LI11] %s pauses between its passes over a large document", (_, makeOp, passes) => {
+  const reads = [0]
+  const countReads = <A extends object>(object: A, name: string, value: unknown) => {
+    const get = () => {
+      reads[reads.length - 1]! += 1
+      return value
+    }
+    return Object.defineProperty(object, name, { get, enumerable: true })
+  }
+  const text = "x".repeat(6000)
+  const list = countReads([text, ""], "1", "")
+  const node = new Node()
+  node.run(create())
+  node.run(add("old", { n: 0, list: [text] }))
+  // An update copies the top level of the stored document, and its later passes read the list.
+  const { documents } = Tree.get(node.state.collections, "a")!
+  countReads(Tree.get(documents, "old")!.document, "list", list)
+  const entries = [node.entry(makeOp(list))]
+  reads[0] = 0
+  const pause = () => void reads.push(0)
+  const { result } = inSteps(() => applyInSteps(node.state, entries), 5000, pause)
+  assert.strictEqual(result.applied[0]!.result?._tag, "Written")
+  assert.deepStrictEqual(
+    reads.filter((count) => count > 0),
+    times(passes, () => 1)
+  )
+})
+
 it("[LI11] the indexes of a restored collection are built with pauses", () => {
   const { state } = counted().node
   const chunks = [...Snapshot.encode(state, { cluster: "c", term: 1, members: [] })]
