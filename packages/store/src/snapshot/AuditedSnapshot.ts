@@ -34,7 +34,11 @@ export function* encode(
 
   yield encoder.begin(state, header)
   for (const sized of Records.contents(state)) {
+    // Sorting, encoding and auditing each traverse the record, so a large one gets a step for each.
+    const isLarge = sized.bytes > Work.stepCost
+    if (isLarge) yield undefined
     const chunk = encoder.add(sized)
+    if (isLarge) yield undefined
     if (sized.record[0] === "d") lead.documents += 1
     if (chunk === undefined) continue
     const damage = yield* catchUp()

@@ -144,6 +144,23 @@ it("[DB54] a snapshot with an audit has the same bytes, and no end if a document
   }
 })
 
+it("[LI11] a snapshot sorts, encodes and audits a large document in separate steps", () => {
+  const text = "x".repeat(Work.stepCost)
+  const state = after(empty, [
+    { _tag: "CreateCollection", collection: "c" },
+    { _tag: "AddDocument", collection: "c", document: { _id: "150", text } }
+  ])
+  let step = 0
+  const readingSteps = new Set<number>()
+  const get = () => {
+    readingSteps.add(step)
+    return text
+  }
+  Object.defineProperty(storedOf(Tree.get(state.collections, "c")!).document, "text", { get })
+  assert.isUndefined(encodeAudited(state, (at) => (step = at)).damage)
+  assert.strictEqual(readingSteps.size, 3)
+})
+
 it("[DB50] the audit finds nothing in what writes have made", () => {
   fc.assert(
     fc.property(fc.array(document, { maxLength: 12 }), (documents) => {
