@@ -16,6 +16,7 @@ import type { OperationRefused } from "../command/Refusal.ts"
 import { step as resolveSegment } from "../filter/Path.ts"
 import { isObject } from "../value/Compare.ts"
 import * as Issue from "../value/Issue.ts"
+import { layoutFieldsMax } from "../value/layout.ts"
 import { normalize } from "../value/Normal.ts"
 import type { Document, Fields, Value } from "../value/Value.ts"
 import * as Work from "../Work.ts"
@@ -144,18 +145,32 @@ const applyBranch = (
   value: Value | undefined,
   branch: Changes.Branch
 ): Value | undefined => {
-  if (value === undefined) {
-    const created = changeFields(context, {}, branch)
-    // If all changes below are `unset`, do not create the object.
-    return Object.keys(created).length === 0 ? undefined : created
-  }
+  if (value === undefined) return createFields(context, branch)
   if (Array.isArray(value)) return changeElements(context, value, branch)
   if (isObject(value)) return changeFields(context, value, branch)
   return refuse(context, "a value that has no fields")
 }
 
+/** Creates a missing object, unless all changes below it are `unset`. */
+const createFields = (context: Context, { children }: Changes.Branch): Fields | undefined => {
+  let out: Record<string, Value> | undefined
+  Work.spend(Work.entryCost * children.size)
+  for (const [name, change] of children) {
+    const value = applyChange(context, undefined, change)
+    if (context.issue !== undefined) {
+      context.issue = Issue.inField(context.issue, name)
+      return undefined
+    }
+    if (value !== undefined) (out ??= {})[name] = value
+  }
+  return out
+}
+
 const changeFields = (context: Context, fields: Fields, { children }: Changes.Branch): Fields => {
-  const out: Record<string, Value> = { ...fields }
+  const names = Object.keys(fields)
+  const isWide = names.length > layoutFieldsMax
+  const out: Record<string, Value> = isWide ? {} : { ...fields }
+  if (isWide) for (const name of names) out[name] = fields[name]!
   let removed: Set<string> | undefined
   Work.spend(Work.entryCost * children.size)
   for (const [name, change] of children) {
@@ -169,9 +184,10 @@ const changeFields = (context: Context, fields: Fields, { children }: Changes.Br
       return fields
     }
     if (value !== undefined) out[name] = value
+    else if (isWide) delete out[name]
     else if (Object.hasOwn(fields, name)) (removed ??= new Set()).add(name)
   }
-  // Avoid `delete`, which switches the object to V8's slower dictionary mode.
+  // Avoid `delete`, which switches a narrow object to V8's slower dictionary mode.
   return removed === undefined
     ? out
     : Object.fromEntries(Object.entries(out).filter(([name]) => !removed.has(name)))

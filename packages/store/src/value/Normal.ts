@@ -3,10 +3,8 @@
  * `undefined` fields, and replaces -0 with 0. For snapshots, `sortFields` also fixes the order of fields.
  */
 import { date, isDate, sortedNames } from "./Compare.ts"
+import { layoutFieldsMax } from "./layout.ts"
 import type { Fields, Value } from "./Value.ts"
-
-/** V8 stores an object with more fields as a hash table. */
-const layoutFieldsMax = 1020
 
 /**
  * Returns a normalized copy of `fields`, which must have passed `Canonical.of`.

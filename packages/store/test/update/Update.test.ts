@@ -240,3 +240,15 @@ const frozen = <A>(of: A): A => {
   for (const member of Object.values(of)) frozen(member)
   return Object.freeze(of)
 }
+
+it("an update of a wide object keeps the order of its fields, and leaves the original unchanged", () => {
+  const entries = Array.from({ length: 2000 }, (_, n) => [`f${2000 - n}`, n] as const)
+  const map = Object.fromEntries(entries)
+  const asked = { set: { "map.new": 1 }, inc: { "map.f1": 1 }, unset: ["map.f2000", "map.absent"] }
+  assert.deepStrictEqual(Object.entries((run({ map }, asked) as any).map), [
+    ...entries.slice(1, -1),
+    ["f1", 2000],
+    ["new", 1]
+  ])
+  assert.deepStrictEqual(Object.entries(map), entries as never)
+})
