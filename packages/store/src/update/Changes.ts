@@ -32,6 +32,8 @@ export type Change =
 export interface Branch {
   readonly _tag: "Branch"
   readonly children: Map<string, Branch | Change>
+  /** Whether all changes below are `Unset`, so that the branch has no effect on a missing value. */
+  isUnsetOnly?: boolean
 }
 
 /** The changes of a document. @category models */
@@ -127,7 +129,7 @@ const incBy = (by: Value): Change | Issue.Issue =>
     ? { _tag: "Inc", by }
     : Issue.make("a value that is not a finite number")
 
-const makeBranch = (): Branch => ({ _tag: "Branch", children: new Map() })
+const makeBranch = (): Branch => ({ _tag: "Branch", children: new Map(), isUnsetOnly: true })
 
 const add = (root: Root, pathText: string, change: Change): Issue.Issue | undefined => {
   const path = parsePath(pathText)
@@ -139,6 +141,7 @@ const add = (root: Root, pathText: string, change: Change): Issue.Issue | undefi
     const { name } = segments[depth]!
     const child = branch.children.get(name) ?? makeBranch()
     if (child._tag !== "Branch") return conflict
+    if (change._tag !== "Unset") child.isUnsetOnly = false
     branch.children.set(name, child)
     branch = child
   }

@@ -145,25 +145,15 @@ const applyBranch = (
   value: Value | undefined,
   branch: Changes.Branch
 ): Value | undefined => {
-  if (value === undefined) return createFields(context, branch)
+  if (value === undefined) {
+    if (branch.isUnsetOnly) return undefined
+    const created = changeFields(context, {}, branch)
+    // If no change below has produced a value, do not create the object.
+    return Object.keys(created).length === 0 ? undefined : created
+  }
   if (Array.isArray(value)) return changeElements(context, value, branch)
   if (isObject(value)) return changeFields(context, value, branch)
   return refuse(context, "a value that has no fields")
-}
-
-/** Creates a missing object, unless all changes below it are `unset`. */
-const createFields = (context: Context, { children }: Changes.Branch): Fields | undefined => {
-  let out: Record<string, Value> | undefined
-  Work.spend(Work.entryCost * children.size)
-  for (const [name, change] of children) {
-    const value = applyChange(context, undefined, change)
-    if (context.issue !== undefined) {
-      context.issue = Issue.inField(context.issue, name)
-      return undefined
-    }
-    if (value !== undefined) (out ??= {})[name] = value
-  }
-  return out
 }
 
 const changeFields = (context: Context, fields: Fields, { children }: Changes.Branch): Fields => {

@@ -242,7 +242,7 @@ const frozen = <A>(of: A): A => {
 }
 
 it("an update of a wide object keeps the order of its fields, and leaves the original unchanged", () => {
-  const entries = Array.from({ length: 2000 }, (_, n) => [`f${2000 - n}`, n] as const)
+  const entries = Array.from({ length: 2000 }, (_, n): [string, Value] => [`f${2000 - n}`, n])
   const map = Object.fromEntries(entries)
   const asked = { set: { "map.new": 1 }, inc: { "map.f1": 1 }, unset: ["map.f2000", "map.absent"] }
   assert.deepStrictEqual(Object.entries((run({ map }, asked) as any).map), [
@@ -250,5 +250,5 @@ it("an update of a wide object keeps the order of its fields, and leaves the ori
     ["f1", 2000],
     ["new", 1]
   ])
-  assert.deepStrictEqual(Object.entries(map), entries as never)
+  assert.deepStrictEqual(Object.entries(map), entries)
 })
