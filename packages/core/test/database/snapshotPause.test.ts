@@ -35,3 +35,24 @@ simulated("[RL25] a snapshot with short steps gets about a third of a busy threa
     assert.closeTo(100 / ((yield* monotonicMs) - startMs), 1 / 3, 0.08)
   })
 )
+
+simulated("[LI11] a snapshot gives the event loop two turns after a long step", () =>
+  Effect.gen(function* () {
+    let turns = 0
+    const turn = Effect.andThen(
+      Effect.yieldNow,
+      Effect.sync(() => (turns += 1))
+    )
+    yield* Effect.forkChild(Effect.forever(turn, { disableYield: true }), {
+      startImmediately: true
+    })
+    const pause = yield* SnapshotPause.make(() => false)
+    const turnsAfter = Effect.fnUntraced(function* (stepMs) {
+      yield* compute(stepMs)
+      turns = 0
+      yield* pause
+      return turns
+    })
+    assert.deepStrictEqual([yield* turnsAfter(15), yield* turnsAfter(40)], [1, 2])
+  })
+)

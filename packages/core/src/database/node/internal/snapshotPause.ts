@@ -11,6 +11,8 @@ const share = 0.1
 const checkEveryMs = 100
 /** A snapshot that may not rest runs for half as long as the others have just run, up to this limit. */
 const turnMaxMs = 10
+/** Timers and sockets are served before a step follows one that took longer than this. */
+const longStepMs = 20
 
 /** Returns the pause after a step. A step begins when the previous pause ends. */
 export const make = Effect.fnUntraced(function* (mayRest: () => boolean) {
@@ -23,6 +25,8 @@ export const make = Effect.fnUntraced(function* (mayRest: () => boolean) {
     turnLeftMs -= Math.max(0.1, pausedAtMs - resumedAtMs)
     if (!mayRest() && turnLeftMs <= 0) {
       yield* Effect.yieldNow
+      // A step may begin in the callback of a disk write. The first yield then returns before any timer runs.
+      if (pausedAtMs - resumedAtMs > longStepMs) yield* Effect.yieldNow
       turnLeftMs = Math.min(((yield* monotonicMs) - pausedAtMs) / 2, turnMaxMs)
     }
     for (let leftMs = stepMs / share - stepMs; leftMs > 0 && mayRest(); leftMs -= checkEveryMs)
