@@ -170,9 +170,10 @@ const makeWrite = (
     const senderOrError = yield* pacer.start(() =>
       Work.andThen(
         Validate.checkInSteps(operationWithIds),
-        (refused): Result.Result<Sender, WriteError> =>
+        (refused): Work.Work<Result.Result<Sender, WriteError>> =>
           refused === undefined
-            ? Result.succeed(senderOf(operationWithIds, keyOrTicket, owner))
+            ? // Pauses after the fingerprint of a large write, because the encoding follows at once.
+              Work.andThen(senderOf(operationWithIds, keyOrTicket, owner), Result.succeed)
             : reject(refused)
       )
     )

@@ -1,8 +1,9 @@
 /** Tells `languageGate.ts` when a cloud has to leave language 1 for a command that this language can express. */
 import type { Operation } from "@distri/store/command/Command"
-import { parsePath, step } from "@distri/store/filter/Path"
+import { own } from "@distri/store/filter/Path"
 import { get } from "@distri/store/query/locate"
 import type { State } from "@distri/store/state/State"
+import type { Fields, Value } from "@distri/store/value/Value"
 
 /**
  * Whether an `inc` comes close to losing precision (at 2^53, for integers). Only language 2 refuses such a
@@ -16,8 +17,8 @@ export const mayBeInexact = (state: State, operation: Operation): boolean => {
   const found = get(state, operation.collection, operation.id)
   const document = found._tag === "Got" ? found.stored?.document : undefined
   return Object.entries(operation.inc).some(([pathText, operand]) => {
-    const path = parsePath(pathText)
-    const value = path._tag === "Path" ? path.segments.reduce(step, document) : undefined
+    // This loop cannot pause, and `parsePath` is several times slower. The path has been validated.
+    const value = pathText.split(".").reduce(memberOf, document)
     // An operand of 0 counts as 1, so that `valueMax` is not 0.
     const amount = Math.abs(Number(operand)) || 1
     // A fractional amount is lost in rounding at a proportionally smaller value.
@@ -25,3 +26,6 @@ export const mayBeInexact = (state: State, operation: Operation): boolean => {
     return amount > 2 ** 40 || (typeof value === "number" && Math.abs(value) > valueMax)
   })
 }
+
+const memberOf = (value: Value | undefined, name: string): Value | undefined =>
+  typeof value === "object" && value !== null ? own(value as Fields, name) : undefined
