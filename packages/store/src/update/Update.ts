@@ -161,7 +161,7 @@ const changeFields = (context: Context, fields: Fields, { children }: Changes.Br
   const isWide = names.length > layoutFieldsMax
   const out: Record<string, Value> = isWide ? {} : { ...fields }
   if (isWide) for (const name of names) out[name] = fields[name]!
-  let removed: Set<string> | undefined
+  let hasRemoved = false
   Work.spend(Work.entryCost * children.size)
   for (const [name, change] of children) {
     const value = applyChange(
@@ -174,13 +174,10 @@ const changeFields = (context: Context, fields: Fields, { children }: Changes.Br
       return fields
     }
     if (value !== undefined) out[name] = value
-    else if (isWide) delete out[name]
-    else if (Object.hasOwn(fields, name)) (removed ??= new Set()).add(name)
+    else if (Object.hasOwn(fields, name)) hasRemoved = delete out[name]
   }
-  // Avoid `delete`, which switches a narrow object to V8's slower dictionary mode.
-  return removed === undefined
-    ? out
-    : Object.fromEntries(Object.entries(out).filter(([name]) => !removed.has(name)))
+  // `delete` switches a narrow object to V8's slower dictionary mode, and a spread switches it back.
+  return hasRemoved && !isWide ? { ...out } : out
 }
 
 const changeElements = (
