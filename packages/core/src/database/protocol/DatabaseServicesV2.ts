@@ -99,11 +99,15 @@ export class Reserve extends Service.make("distri/Reserve", {
   payload: Reservation
 }) {}
 
+/** A function, because a bundler keeps a call with spread arguments, and only nodes use the group. */
+const makeGroup = () =>
+  RpcGroup.make(
+    ...servicesByLanguage.flatMap((each) => [each.Execute, each.ExecuteAll, each.Preview]),
+    Reserve
+  )
+
 /** @category protocols */
-export class DatabaseServicesV2 extends RpcGroup.make(
-  ...servicesByLanguage.flatMap((each) => [each.Execute, each.ExecuteAll, each.Preview]),
-  Reserve
-) {}
+export class DatabaseServicesV2 extends /* @__PURE__ */ makeGroup() {}
 
 /** The language that a node must support to offer the service, even a later release's. @category getters */
 export const languageOfService = (name: string): number => {

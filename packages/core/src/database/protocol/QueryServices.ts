@@ -147,26 +147,27 @@ export class LiveQuery extends Service.make("distri/LiveQuery", {
 }) {}
 
 /** @category protocols */
-export class QueryServices extends RpcGroup.make(
-  Find,
-  Explain,
-  Aggregate,
-  Distinct,
-  LiveQuery,
-  WatchText,
-  Find2,
-  Explain2,
-  Aggregate2,
-  Distinct2,
-  Watch2,
-  Find3,
-  Explain3,
-  Aggregate3,
-  Distinct3,
-  Watch3,
-  Find4,
-  Explain4,
-  Aggregate4,
-  Distinct4,
-  Watch4
-) {}
+export class QueryServices
+  extends /* @__PURE__ */ RpcGroup.make(
+    Find,
+    Explain,
+    Aggregate,
+    Distinct,
+    LiveQuery,
+    WatchText,
+    Find2,
+    Explain2,
+    Aggregate2,
+    Distinct2,
+    Watch2,
+    Find3,
+    Explain3,
+    Aggregate3,
+    Distinct3,
+    Watch3,
+    Find4,
+    Explain4,
+    Aggregate4,
+    Distinct4,
+    Watch4
+  ) {}
