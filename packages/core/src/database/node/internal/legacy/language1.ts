@@ -17,7 +17,7 @@ export const mayBeInexact = (state: State, operation: Operation): boolean => {
   const found = get(state, operation.collection, operation.id)
   const document = found._tag === "Got" ? found.stored?.document : undefined
   return Object.entries(operation.inc).some(([pathText, operand]) => {
-    // This loop cannot pause, and `parsePath` is several times slower. The path has been validated.
+    // This loop cannot pause, and `parsePath` would take most of its time. The path has been validated.
     const value = pathText.split(".").reduce(memberOf, document)
     // An operand of 0 counts as 1, so that `valueMax` is not 0.
     const amount = Math.abs(Number(operand)) || 1
