@@ -32,6 +32,8 @@ export interface Encoder<E> {
 /** @category models */
 export interface Decoder<E> {
   readonly decode: (batch: Uint8Array) => Effect.Effect<ReadonlyArray<unknown>, E>
+  /** Called when the reader has processed all decoded items. */
+  readonly release?: () => void
 }
 
 /** Adapts an item codec so that each batch holds one item. @category constructors */
@@ -135,6 +137,7 @@ export class Duplex<E = never> {
     const nextChunk: Effect.Effect<Arr.NonEmptyArray<unknown>, E | Cause.Done> = Effect.clockWith(
       (clock) => {
         if (this.#decoded.length > 0) return takeChunk()
+        decoder.release?.()
         if (this.#batches.length > 0) return afterDecoding
         this.#readerWakeup.close()
         this.#waitsSinceMs = monotonicMsOf(clock)

@@ -22,7 +22,7 @@ import * as Fingerprint from "../codec/Fingerprint.ts"
 import * as JsonResult from "../codec/JsonResult.ts"
 import { plainJson } from "../codec/plainJson.ts"
 import * as Parts from "../codec/Parts.ts"
-import { CurrentRequest, type Request } from "../RequestContext.ts"
+import type { Request } from "../RequestContext.ts"
 import { Overloaded, type RpcError } from "../RpcError.ts"
 import * as Service from "../Service.ts"
 import * as JsonCodec from "../codec/JsonCodec.ts"
@@ -91,12 +91,12 @@ const makeBodyCodecs = (service: Service.Any): CodecFor => {
 }
 
 /**
- * Counts the decoded payload, and the current batch of an input stream, towards the server's budget until the
- * request ends. Services with the option `always` are never shed, and their bodies are small.
+ * Counts the decoded payload towards the server's budget until the request ends. Services with the option
+ * `always` are never shed, and their bodies are small.
  */
 const withinBudget = (service: Service.Any, codec: BodyCodec): BodyCodec => {
   if (Service.optionsOf(service).always) return codec
-  const { decode, input } = codec
+  const { decode } = codec
   return {
     ...codec,
     decode: (body, params) => {
@@ -105,21 +105,33 @@ const withinBudget = (service: Service.Any, codec: BodyCodec): BodyCodec => {
       return Effect.flatMap(openLease, (lease) =>
         Effect.mapError(lease.provide(decoded), (error) => (lease.isOverloaded ? noMemory : error))
       )
-    },
-    input: input && {
-      // A stream has started and cannot be sent again, so it waits for room. Flow control holds back its sender.
-      decode: (batch) =>
-        Effect.flatMap(leaseOfInput, (lease) => {
-          lease.release()
-          const attempt: ReturnType<typeof input.decode> = Effect.catchIf(
-            Effect.suspend(() => lease.provide(input.decode(batch))),
-            () => lease.isOverloaded,
-            () => Effect.delay(attempt, retryAfterMs)
-          )
-          return attempt
-        })
     }
   }
+}
+
+/**
+ * The decoder for the input stream of one request. A batch counts towards the server's budget only until the
+ * handler asks for more. Otherwise, streams that wait for their senders could take all the room, while those
+ * senders, such as a gateway, wait for room themselves.
+ */
+export const inputWithinBudget = <E>(
+  service: Service.Any,
+  input: Decoder<E>
+): Effect.Effect<Decoder<E>> => {
+  if (Service.optionsOf(service).always) return Effect.succeed(input)
+  return Effect.map(openLease, (lease) => {
+    // A stream has started and cannot be sent again, so it waits for room. Flow control holds back its sender.
+    const decode: Decoder<E>["decode"] = (batch) =>
+      Effect.catchIf(
+        Effect.suspend(() => {
+          lease.release()
+          return lease.provide(input.decode(batch))
+        }),
+        () => lease.isOverloaded,
+        () => Effect.delay(decode(batch), retryAfterMs)
+      )
+    return { decode, release: () => lease.release() }
+  })
 }
 
 const retryAfterMs = 100
@@ -137,17 +149,6 @@ const openLease = Effect.withFiber(({ context }) => {
     ),
     lease
   )
-})
-
-const inputLeases = new WeakMap<Request, Lease>()
-
-/** A handler that reads its stream outside the context of its request gets no limit on size. */
-const leaseOfInput = Effect.withFiber(({ context }) => {
-  const request = Context.getOrUndefined(context, CurrentRequest)
-  if (request === undefined) return Effect.succeed(Lease.in(Context.empty()))
-  const lease = inputLeases.get(request)
-  if (lease !== undefined) return Effect.succeed(lease)
-  return Effect.tap(openLease, (opened) => Effect.sync(() => inputLeases.set(request, opened)))
 })
 
 /** Whether a stream schema remains after `Parts.of` has taken out the supported ones. */

@@ -9,7 +9,7 @@ import { StreamFailure } from "../failStreamWhen.ts"
 import * as Files from "../files.ts"
 import type { Draining } from "../RpcError.ts"
 import type * as Service from "../Service.ts"
-import { type BodyCodec, WrappedRpcError } from "./serverCodecs.ts"
+import { type BodyCodec, inputWithinBudget, WrappedRpcError } from "./serverCodecs.ts"
 
 /** The node's end of a streaming call. */
 export interface ServerStream {
@@ -25,20 +25,21 @@ const drainGracePeriod = "1 second"
 const inputChunkSize = 1
 
 /**
- * Returns the handler's result. If the result is a stream, sends all its items instead. There is a `decoder`
+ * Returns the handler's result. If the result is a stream, sends all its items instead. There is an `input`
  * only if the service receives a stream, and an `encoder` only if it returns one.
  */
 export const run = Effect.fnUntraced(function* (
   service: Service.Any,
   { draining, open }: ServerStream,
   {
-    input: decoder,
+    input,
     output: encoder
   }: { readonly input: BodyCodec["input"]; readonly output: Encoder<never> | undefined },
   payloadWithoutStream: unknown,
   handle: (payload: unknown) => Effect.Effect<unknown, unknown>
 ) {
   const duplex = yield* open
+  const decoder = input && (yield* inputWithinBudget(service, input))
   const ended = yield* Deferred.make<never, unknown>()
   // A broken input stream interrupts the handler, so that partial input never looks complete (SR4).
   const interruptHandler = (failure: WrappedRpcError) =>

@@ -21,7 +21,8 @@ const DatedRows = Schema.Array(Schema.Struct({ at: Schema.optionalKey(Schema.Dat
 class Compact extends Service.make("Compact", { payload: Rows }) {}
 class Binary extends Service.make("Binary", { payload: DatedRows }) {}
 class Upload extends Service.make("Upload", { payload: Service.input(Rows) }) {}
-const Services = RpcGroup.make(Compact, Binary, Upload)
+class Import extends Service.make("Import", { payload: Service.input(Rows) }) {}
+const Services = RpcGroup.make(Compact, Binary, Upload, Import)
 
 /** The budget is 1 MiB, and a row takes about 80 bytes of it. */
 const rows = (count: number) => Array.from({ length: count }, () => ({}))
@@ -35,7 +36,12 @@ const start = Effect.gen(function* () {
   )
   const node = yield* CloudNode.layer(Services, { listen: "127.0.0.1:0" }).pipe(
     Layer.provide(
-      Services.toLayer({ Compact: keep, Binary: keep, Upload: Stream.runForEach(keep) })
+      Services.toLayer({
+        Compact: keep,
+        Binary: keep,
+        Upload: Stream.runForEach(keep),
+        Import: (items) => Effect.andThen(Stream.runDrain(items), keep)
+      })
     ),
     Layer.provide([Layer.succeed(OwnBudget, budget), Layer.succeedContext(platform)]),
     Layer.build
@@ -72,6 +78,32 @@ simulated.each<[string, Send]>([
     yield* Fiber.joinAll([large, small])
     assert.strictEqual(state.started, 3)
     assert.strictEqual(budget.heldBytes, 0)
+  })
+)
+
+simulated("[LI31] a stream that waits for its sender takes no room from other streams", () =>
+  Effect.gen(function* () {
+    const { budget, client, state } = yield* start
+    yield* state.gate.open
+    const pausing = Stream.concat(Stream.make(rows(8000)), Stream.never)
+    yield* Effect.forkChild(client.call(Upload, pausing))
+    yield* Effect.sleep("500 millis")
+    assert.deepStrictEqual([state.started, budget.heldBytes], [1, 0])
+    yield* client.call(Upload, Stream.make(rows(8000)))
+    assert.strictEqual(state.started, 2)
+  })
+)
+
+simulated("[LI31] a handler that works on after the end of its stream holds no item", () =>
+  Effect.gen(function* () {
+    const { budget, client, state } = yield* start
+    const calls = yield* Effect.forkChild(
+      Effect.replicateEffect(client.call(Import, Stream.make(rows(8000))), 3, { concurrency: 3 })
+    )
+    yield* Effect.sleep("1 second")
+    assert.deepStrictEqual([state.started, budget.heldBytes], [3, 0])
+    yield* state.gate.open
+    yield* Fiber.join(calls)
   })
 )
 
