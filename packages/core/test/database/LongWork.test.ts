@@ -103,6 +103,19 @@ it.effect(
     })
 )
 
+it.effect.each(["start", "run"] as const)(
+  "[LI11] the event loop gets a whole turn between the first two steps of work: %s",
+  (method) =>
+    Effect.gen(function* () {
+      const pacer = yield* Pacer.make
+      let isResumed = false
+      const work = yield* start(pacer[method](() => new Work.Paused(() => (isResumed = true))))
+      yield* Effect.yieldNow
+      assert.isFalse(isResumed)
+      assert.isTrue(yield* Fiber.join(work))
+    })
+)
+
 it.effect("[LI14] a change wakes matching watches without evaluating filters on other values", () =>
   Effect.gen(function* () {
     const changes = yield* Changes.make()

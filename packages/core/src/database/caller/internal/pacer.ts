@@ -38,6 +38,9 @@ export interface Pacer {
   readonly start: <A>(begin: () => Work.Work<A>) => Effect.Effect<A>
 }
 
+/** A first step often runs in an I/O callback, after which the next tick comes before any timer or socket. */
+const afterYield = <A>(rest: Effect.Effect<A>) => Effect.andThen(Effect.yieldNow, rest)
+
 export const make: Effect.Effect<Pacer> = Effect.gen(function* () {
   const clock = yield* Clock.Clock
   const dispatcher = (yield* Scheduler.Scheduler).makeDispatcher()
@@ -91,7 +94,7 @@ export const make: Effect.Effect<Pacer> = Effect.gen(function* () {
     })
 
   const enqueueIfPaused = <A>(work: Work.Work<A>) =>
-    Work.isPaused(work) ? enqueue(work.resume) : Effect.succeed(work)
+    Work.isPaused(work) ? afterYield(enqueue(work.resume)) : Effect.succeed(work)
 
   const runEager: Pacer["run"] = (begin) => {
     if (usedMs >= sliceMs) return enqueue(begin)
