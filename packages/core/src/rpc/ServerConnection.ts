@@ -22,7 +22,7 @@ import {
   placeLarge,
   proofOf
 } from "../transport/Transport.ts"
-import { FrameSlice } from "./internal/frameSlice.ts"
+import { TimeSlice } from "./internal/timeSlice.ts"
 import {
   failMalformed,
   replyTimeout,
@@ -198,11 +198,11 @@ const readFrames = Effect.fnUntraced(function* (
   const { monotonicTimeNanosUnsafe } = yield* Clock.Clock
   const nowMs = () => Number(monotonicTimeNanosUnsafe()) / 1e6
   let lastReceivedMs = nowMs()
-  const slice = new FrameSlice(nowMs)
+  const slice = new TimeSlice(nowMs)
   const handleFrames = Wire.handleInOrder((frame) => {
     const followUp = requests.handleFrame(frame)
     return followUp === undefined
-      ? slice.afterFrame()
+      ? slice.afterItem()
       : Effect.timeoutOrElse(followUp, {
           duration: replyTimeout,
           orElse: () => failMalformed("the caller does not read its replies")

@@ -1,4 +1,5 @@
 import { assert, it } from "@effect/vitest"
+import * as Clock from "effect/Clock"
 import * as Deferred from "effect/Deferred"
 import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
@@ -116,4 +117,34 @@ it.effect(
       assert.isTrue(ask(0, 500))
     }).pipe(Effect.provide(ServerLayer))
   }
+)
+
+it.effect.each([
+  { readMs: 0, pauses: 0 },
+  { readMs: 25, pauses: 5 }
+])("[LI38] a server of 40 services pauses $pauses times as it starts", ({ pauses, readMs }) =>
+  Effect.gen(function* () {
+    const services = Array.from({ length: 40 }, (_, n) => Service.make(`Service${n}`, {}))
+    const handlers = services.map((service) => service.toLayer(() => Exit.void))
+    const dependencies = yield* Layer.build(
+      Layer.mergeAll(Halt.layer, Load.layerNoop, SecureRandom.layerWebCrypto, ...handlers)
+    )
+    // Each read of the clock stands for the time that the services before it have taken.
+    let reads = 0
+    const clock = Object.create(yield* Clock.Clock, {
+      monotonicTimeNanosUnsafe: { value: () => BigInt(++reads * readMs * 1e6) }
+    })
+    const starting = yield* Layer.build(Server.layer(RpcGroup.make(...services), "a")).pipe(
+      Effect.provideService(Clock.Clock, clock),
+      Effect.provideContext(dependencies),
+      Effect.forkChild({ startImmediately: true })
+    )
+    const readsAtPauses = new Set<number>()
+    while (starting.pollUnsafe() === undefined) {
+      readsAtPauses.add(reads)
+      yield* Effect.yieldNow
+    }
+    assert.isTrue(Exit.isSuccess(starting.pollUnsafe()!))
+    assert.strictEqual(readsAtPauses.size, pauses)
+  })
 )

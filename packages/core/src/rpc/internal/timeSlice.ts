@@ -1,5 +1,6 @@
 /**
- * Limits how long a server handles the frames of one socket read without yielding to the event loop (LI35).
+ * Limits how long a server runs a loop without yielding to the event loop: over the frames of one socket read
+ * (LI35), or over its services at the start (LI38).
  *
  * One read can hold hundreds of small requests, and each starts its handler synchronously. The limit is a time and
  * not a count, because the same requests take several times longer while V8 marks a large heap.
@@ -7,13 +8,13 @@
 import * as Effect from "effect/Effect"
 
 const sliceMs = 20
-/** Reading the clock after every frame would slow down small requests. */
-const framesPerCheck = 8
+/** Reading the clock after every item would slow down small requests. */
+const itemsPerCheck = 8
 
-export class FrameSlice {
+export class TimeSlice {
   readonly #nowMs: () => number
   #startMs: number
-  #frames = 0
+  #items = 0
 
   /** In an I/O callback, the first yield returns before any timer or socket is served. */
   readonly #pause = Effect.yieldNow.pipe(
@@ -28,13 +29,13 @@ export class FrameSlice {
 
   begin(nowMs: number): void {
     this.#startMs = nowMs
-    this.#frames = 0
+    this.#items = 0
   }
 
-  /** If the slice is used up, returns the pause to run before the next frame. */
-  afterFrame(): Effect.Effect<void> | undefined {
-    this.#frames += 1
-    if (this.#frames % framesPerCheck !== 0) return undefined
+  /** If the slice is used up, returns the pause to run before the next item. */
+  afterItem(): Effect.Effect<void> | undefined {
+    this.#items += 1
+    if (this.#items % itemsPerCheck !== 0) return undefined
     return this.#nowMs() - this.#startMs < sliceMs ? undefined : this.#pause
   }
 }
