@@ -12,11 +12,11 @@ import * as Fiber from "effect/Fiber"
 import * as EffectRandom from "effect/Random"
 import type * as Scope from "effect/Scope"
 import { differenceOf, OnAdopted } from "./adoption.ts"
+import { holdSynchronousDigest } from "./holdDigest.ts"
 import { defaultBudget } from "../simulation/src/kernel/Budget.ts"
 import { SimKernel } from "../simulation/src/kernel/SimKernel.ts"
 import { SimProcess } from "../simulation/src/kernel/SimProcess.ts"
 import { simRandom } from "../simulation/src/kernel/simRandom.ts"
-import { withSynchronousDigest } from "../simulation/src/kernel/synchronousDigest.ts"
 import { Random } from "../simulation/src/random/Random.ts"
 
 type Test = Effect.Effect<unknown, unknown, Scope.Scope>
@@ -59,6 +59,9 @@ class Kernel extends SimKernel {
 
 const run = Effect.fnUntraced(function* (test: Test) {
   yield* loadLazyModules
+  yield* Effect.acquireRelease(Effect.sync(holdSynchronousDigest), (release) =>
+    Effect.sync(release)
+  )
   const kernel = new Kernel({ interleaving: undefined, budget: defaultBudget, realNowMs: () => 0 })
   let difference: string | undefined
   const services = Context.make(EffectRandom.Random, simRandom(new Random(seed, "test"))).pipe(
@@ -73,7 +76,7 @@ const run = Effect.fnUntraced(function* (test: Test) {
     if (nowMs >= testMaxMs) assert.fail(`the test still waits after ${nowMs} simulated ms`)
     // `MemoryTransport` sends in microtasks. All of them run before time goes on.
     yield* Effect.yieldNow
-    withSynchronousDigest(() => kernel.runUntil(testMaxMs, () => kernel.eventCount > eventCount))
+    kernel.runUntil(testMaxMs, () => kernel.eventCount > eventCount)
   }
   yield* Fiber.join(fiber)
-})
+}, Effect.scoped)
