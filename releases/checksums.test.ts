@@ -8,18 +8,12 @@ import { assert, it } from "vitest"
 const checksums = {
   "0.0.0-998e452": "c0780658e3af8dd5",
   "0.0.0-fe3841e2": "5fa34ec9a7857c82",
-  "0.0.0-fe3841e2.subpaths.txt": "ba01d0d33293cd3e",
   "0.1.0": "1a21e7665640abad",
   "0.1.0-supplement": "d6df8880cd934b11",
-  "0.1.0.subpaths.txt": "57643a42c7c24b05",
   "0.2.0": "95de880dc2bf5681",
-  "0.2.0.subpaths.txt": "469251537d5cd5aa",
   "0.3.0": "28e1bd56bf526701",
-  "0.3.0.subpaths.txt": "2604b161b219e4e5",
   "0.4.0": "556fa9a64383897f",
-  "0.4.0.subpaths.txt": "2604b161b219e4e5",
-  "0.5.0": "8d89c39ca0b4530b",
-  "0.5.0.subpaths.txt": "2604b161b219e4e5"
+  "0.5.0": "8d89c39ca0b4530b"
 }
 
 const checksumOfFile = (file: string) => hash("sha256", readFileSync(file))

@@ -1,8 +1,6 @@
 /**
- * Writes the reports of the public API, so that every change to it shows in review. Needs the output of `tsc -b`.
- *
- * - docs/reference/api has every exported name of `distri`, with its declaration and its doc comment.
- * - Each separate package gets its `exports.txt`, and the `publishConfig.exports` of its manifest.
+ * Writes docs/reference/api: every exported name of `distri`, with its declaration and its doc comment. So every
+ * change to the public API shows in review. Needs the output of `tsc -b`.
  *
  *   pnpm fix                              writes the files
  *   node scripts/apiReport.ts --check     fails if one is out of date. Run by `pnpm test`
@@ -13,10 +11,9 @@ import { answerHelp } from "./help.ts"
 answerHelp()
 
 const { reference } = await import("./api/pages.ts")
-const { packageFiles } = await import("./api/separatePackages.ts")
 const folder = "docs/reference/api"
 
-const generated = new Map(packageFiles)
+const generated = new Map<string, string>()
 for (const [page, text] of reference) generated.set(`${folder}/${page}`, text)
 
 for (const file of new Set([...generated.keys(), ...globSync(`${folder}/*`)])) {

@@ -143,7 +143,6 @@ export const parts: Readonly<Record<string, Part>> = {
     steps: acceptingAll("pnpm check packages"),
     covers: [
       ...build,
-      "packages/*/exports.txt",
       "scripts/{checkPackages,unreached,release/installedSubpaths}.ts",
       "scripts/release/{leftovers*,versions}.ts",
       "packages/node/src/internal/threads/**"

@@ -1,6 +1,6 @@
 import { asSystem, Client, db } from "@distri/core"
-import { sendBatch } from "@distri/core/unstable/client/bulkEditing"
-import * as LocalMutations from "@distri/core/unstable/functions/node/LocalMutations"
+import { sendBatch } from "@distri/core/client/bulkEditing"
+import * as LocalMutations from "@distri/core/functions/node/LocalMutations"
 import { assert } from "@effect/vitest"
 import { organization } from "better-auth/plugins/organization"
 import { Cause, Context, Effect, Fiber, Latch, Layer } from "effect"

@@ -5,7 +5,7 @@
 import { Address, type CallError, Client, type Stats, StatsService } from "@distri/core"
 import { CloudKeys } from "@distri/core/peer/PeerPlatform"
 import { Transport } from "@distri/core/transport/Transport"
-import { OperatorName } from "@distri/core/unstable/client/operatorName"
+import { OperatorName } from "@distri/core/client/operatorName"
 import { DistriNode } from "@distri/node"
 import * as Command from "effect/cli/Command"
 import * as GlobalFlag from "effect/cli/GlobalFlag"

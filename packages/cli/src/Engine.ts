@@ -3,7 +3,7 @@
  * backup and restoring it.
  */
 import { type Backup, Client, TakeBackup } from "@distri/core"
-import { withPassword } from "@distri/node/unstable/internal/postgresUrl"
+import { withPassword } from "@distri/node/internal/postgresUrl"
 import * as Command from "effect/cli/Command"
 import * as Flag from "effect/cli/Flag"
 import * as SecureRandom from "effect/crypto/SecureRandom"

@@ -5,7 +5,7 @@
  * quorum too (LM5), but it keeps a request that it cannot grant, and gives no reason. So the command checks first.
  */
 import { Client, ListRefused, Refuse, Stats } from "@distri/core"
-import { isComputeOnly } from "@distri/core/unstable/cloud/internal/computeOnly"
+import { isComputeOnly } from "@distri/core/cloud/internal/computeOnly"
 import * as Argument from "effect/cli/Argument"
 import * as Command from "effect/cli/Command"
 import * as Effect from "effect/Effect"

@@ -2,7 +2,7 @@
 import { Backup } from "@distri/core"
 import { Load } from "@distri/core/rpc/Load"
 import * as Sha256 from "@distri/core/sha256"
-import { FileRecords } from "@distri/core/unstable/database/node/internal/fileRecords"
+import { FileRecords } from "@distri/core/database/node/internal/fileRecords"
 import * as NodeLoad from "@distri/node/NodeLoad"
 import * as Chunks from "@distri/store/snapshot/Chunks"
 import * as Snapshot from "@distri/store/snapshot/Snapshot"

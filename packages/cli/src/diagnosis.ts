@@ -1,6 +1,6 @@
 /** Formats what `distri stats` says of a node besides its counters, for a terminal of 100 columns. */
 import type { Diagnosis as Service, Stats } from "@distri/core"
-import type { PoolStats } from "@distri/core/unstable/threads/ThreadStats"
+import type { PoolStats } from "@distri/core/threads/ThreadStats"
 import {
   type Columns,
   formatBytes,

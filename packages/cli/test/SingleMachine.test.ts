@@ -1,7 +1,7 @@
 /** The commands with which an operator restores a single node, and shrinks a cloud. */
 import { assert, it } from "@effect/vitest"
 import type { Stats } from "@distri/core"
-import { expectsData } from "@distri/core/unstable/cloud/Production"
+import { expectsData } from "@distri/core/cloud/Production"
 import * as FolderStorage from "@distri/node/FolderStorage"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"

@@ -11,7 +11,7 @@
  * It stores what Effect's `ClusterCron` of the same name stores.
  */
 import * as Options from "@distri/core/Options"
-import { logFailure } from "@distri/core/unstable/rpc/databaseFull"
+import { logFailure } from "@distri/core/rpc/databaseFull"
 import * as Cause from "effect/Cause"
 import * as ClusterCron from "effect/cluster/ClusterCron"
 import type { Sharding } from "effect/cluster/Sharding"

@@ -18,7 +18,7 @@
  */
 import type { DbRead } from "@distri/core/functions/DbRead"
 import type { DbWrite } from "@distri/core/functions/DbWrite"
-import { witnessed, witnessedWrite } from "@distri/core/unstable/functions/node/Inspection"
+import { witnessed, witnessedWrite } from "@distri/core/functions/node/Inspection"
 import * as Options from "@distri/core/Options"
 import * as DateTime from "effect/DateTime"
 import * as Duration from "effect/Duration"

@@ -11,8 +11,8 @@
 import type { Database } from "@distri/core/database/node/Database"
 import type { DbRead } from "@distri/core/functions/DbRead"
 import type { DbWrite } from "@distri/core/functions/DbWrite"
-import { witnessedWrite } from "@distri/core/unstable/functions/node/Inspection"
-import type { Bypass, Steps } from "@distri/core/unstable/functions/node/LocalMutations"
+import { witnessedWrite } from "@distri/core/functions/node/Inspection"
+import type { Bypass, Steps } from "@distri/core/functions/node/LocalMutations"
 import type * as Effect from "effect/Effect"
 import { readInWork } from "./internal/transact/read.ts"
 

@@ -13,13 +13,8 @@
 import type { Database } from "@distri/core/database/node/Database"
 import type { DbRead } from "@distri/core/functions/DbRead"
 import type { DbError, DbWrite } from "@distri/core/functions/DbWrite"
-import { witnessedWrite } from "@distri/core/unstable/functions/node/Inspection"
-import type {
-  Bypass,
-  Explained,
-  Seen,
-  Steps
-} from "@distri/core/unstable/functions/node/LocalMutations"
+import { witnessedWrite } from "@distri/core/functions/node/Inspection"
+import type { Bypass, Explained, Seen, Steps } from "@distri/core/functions/node/LocalMutations"
 import * as Options from "@distri/core/Options"
 import type { CursorInvalid } from "@distri/store/command/Refusal"
 import type * as Effect from "effect/Effect"

@@ -1,4 +1,4 @@
-import { makeEffectCheck } from "@distri/core/unstable/effectCheck"
+import { makeEffectCheck } from "@distri/core/effectCheck"
 import { assert, it } from "@effect/vitest"
 import { readFileSync } from "node:fs"
 import { platformUsesOf } from "../../harness/platformUses.ts"

@@ -1,7 +1,7 @@
 /** The routes of the page Data. */
 import { Load } from "@distri/core"
 import { editDocument } from "@distri/core/client/editing"
-import { OperatorName } from "@distri/core/unstable/client/operatorName"
+import { OperatorName } from "@distri/core/client/operatorName"
 import { assert, it } from "@effect/vitest"
 import { Effect, Option } from "effect"
 import { long } from "../../harness/tags.ts"

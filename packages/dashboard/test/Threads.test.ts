@@ -1,5 +1,5 @@
 import { CloudNode } from "@distri/core"
-import { ThreadStats } from "@distri/core/unstable/threads/ThreadStats"
+import { ThreadStats } from "@distri/core/threads/ThreadStats"
 import { assert } from "@effect/vitest"
 import { Context } from "effect"
 import { test } from "../../gateway/test/support.ts"

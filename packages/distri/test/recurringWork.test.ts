@@ -7,7 +7,7 @@ import { asSystem, Collection, db, Mutation, Query, User } from "@distri/core"
 import { checkSeed } from "@distri/simulation/app/check"
 import { neverReturnedData } from "@distri/simulation/app/Coverage"
 import { Links } from "@distri/simulation/app/exposures/documents"
-import { OnChecked } from "@distri/simulation/unstable/kernel/OnAdvance"
+import { OnChecked } from "@distri/simulation/kernel/OnAdvance"
 import { assert, it } from "@effect/vitest"
 import { Effect, Random, Schema } from "effect"
 

@@ -10,7 +10,7 @@
  *
  * **Gotcha**: until `load` ends, every `import()` of the process gets the bugs. Do not use it in concurrent tests.
  */
-import { loadLazyModules } from "@distri/core/unstable/lazyModule"
+import { loadLazyModules } from "@distri/core/lazyModule"
 import * as Effect from "effect/Effect"
 import { readFileSync } from "node:fs"
 import { registerHooks } from "node:module"

@@ -1,5 +1,5 @@
 import { assert, it } from "@effect/vitest"
-import { expectsData } from "@distri/core/unstable/cloud/Production"
+import { expectsData } from "@distri/core/cloud/Production"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Logger from "effect/Logger"

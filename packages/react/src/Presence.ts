@@ -2,7 +2,7 @@
 /** The hook that puts a page into a room. */
 import { joinRoom, nextState, type Others, type SetState } from "@distri/core/client/joinRoom"
 import type * as Presence from "@distri/core/functions/Presence"
-import { definitionOf } from "@distri/core/unstable/functions/protocol/PresenceService"
+import { definitionOf } from "@distri/core/functions/protocol/PresenceService"
 import * as Effect from "effect/Effect"
 import { constVoid } from "effect/Function"
 import type * as Result from "effect/Result"

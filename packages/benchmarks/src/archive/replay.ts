@@ -1,8 +1,8 @@
 /** Replays the whole archive in the folder that its argument names, and sends the measurements to its parent. */
 import { Backup, Storage } from "@distri/core"
-import { replay } from "@distri/core/unstable/database/node/Replay"
-import * as Archive from "@distri/core/unstable/storage/Archive"
-import { find } from "@distri/core/unstable/storage/pure/RestorePoints"
+import { replay } from "@distri/core/database/node/Replay"
+import * as Archive from "@distri/core/storage/Archive"
+import { find } from "@distri/core/storage/pure/RestorePoints"
 import { FolderStorage } from "@distri/node"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"

@@ -7,7 +7,7 @@
 import type { SentMail } from "@distri/core/cloud/UserServices"
 import * as Collection from "@distri/core/database/collection/Collection"
 import { Database } from "@distri/core/database/node/Database"
-import { rawOf } from "@distri/core/unstable/database/node/RawDatabase"
+import { rawOf } from "@distri/core/database/node/RawDatabase"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"

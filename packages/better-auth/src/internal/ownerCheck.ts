@@ -4,7 +4,7 @@ import {
   batchMember,
   type Find,
   type WriteCheck
-} from "@distri/core/unstable/database/collection/internal/transaction/batchMember"
+} from "@distri/core/database/collection/internal/transaction/batchMember"
 import { chunksOf, dedupe } from "effect/Array"
 import * as Effect from "effect/Effect"
 import type { Fields } from "@distri/store/value/Value"

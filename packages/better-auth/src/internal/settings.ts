@@ -2,7 +2,7 @@
 import * as Checked from "@distri/core/Options"
 import * as User from "@distri/core/rpc/User"
 import * as DistriNode from "@distri/node/DistriNode"
-import { unshared } from "@distri/core/unstable/rpc/codec/unshared"
+import { unshared } from "@distri/core/rpc/codec/unshared"
 import * as Record from "effect/Record"
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"

@@ -6,11 +6,11 @@
  * until the commit.
  */
 import { Database } from "@distri/core/database/node/Database"
-import { rawOf } from "@distri/core/unstable/database/node/RawDatabase"
+import { rawOf } from "@distri/core/database/node/RawDatabase"
 import type { Documents, Found } from "@distri/core/database/protocol/Documents"
 import { DbRead } from "@distri/core/functions/DbRead"
 import type { DbWrite } from "@distri/core/functions/DbWrite"
-import * as LocalMutations from "@distri/core/unstable/functions/node/LocalMutations"
+import * as LocalMutations from "@distri/core/functions/node/LocalMutations"
 import { asSystem } from "@distri/core/functions/System"
 import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"

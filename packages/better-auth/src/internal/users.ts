@@ -1,7 +1,7 @@
 /** Finds the user of a session or an API key, and tells whether that still holds (AC24, AC25). */
 import type { Gate } from "@distri/core/database/caller/Gate"
 import { Database } from "@distri/core/database/node/Database"
-import { rawOf } from "@distri/core/unstable/database/node/RawDatabase"
+import { rawOf } from "@distri/core/database/node/RawDatabase"
 import { DbRead } from "@distri/core/functions/DbRead"
 import type { Auth } from "better-auth"
 import * as DateTime from "effect/DateTime"

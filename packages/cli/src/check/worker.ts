@@ -1,6 +1,6 @@
 /** The entry point of a thread of `distri check`: loads the user's program, and simulates it on request. */
 import { checkSeed, explain, isRehearsal, type SeedResult } from "@distri/simulation/app/check"
-import { OnAdvance, OnChecked, OnNativeWait } from "@distri/simulation/unstable/kernel/OnAdvance"
+import { OnAdvance, OnChecked, OnNativeWait } from "@distri/simulation/kernel/OnAdvance"
 import * as Effect from "effect/Effect"
 import { enableCompileCache } from "node:module"
 import { parentPort, workerData } from "node:worker_threads"

@@ -5,7 +5,7 @@
  * accepts no other value, a date is a string, and `unknown` accepts objects.
  */
 import { compare } from "@distri/core/rpc/codec/Compatibility"
-import { builtInName, mapChildren } from "@distri/core/unstable/effectInternals"
+import { builtInName, mapChildren } from "@distri/core/effectInternals"
 import * as Shape from "@distri/core/rpc/codec/Shape"
 import { memoize } from "effect/Function"
 import * as Predicate from "effect/Predicate"

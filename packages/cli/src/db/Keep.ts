@@ -1,6 +1,6 @@
 /** `distri db keep`: shows the bounds of collections, and puts a declared one into force (KP5). */
 import { Backup, Client } from "@distri/core"
-import { ApplyBound, ListBounds } from "@distri/core/unstable/cloud/BoundServices"
+import { ApplyBound, ListBounds } from "@distri/core/cloud/BoundServices"
 import * as Command from "effect/cli/Command"
 import * as Effect from "effect/Effect"
 import { discoverViews, withClient } from "../Connection.ts"

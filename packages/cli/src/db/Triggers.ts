@@ -1,6 +1,6 @@
 /** `distri db triggers` and `distri db history`. */
 import { Client } from "@distri/core"
-import { type Entry, listTriggers, readHistory } from "@distri/core/unstable/client/triggers"
+import { type Entry, listTriggers, readHistory } from "@distri/core/client/triggers"
 import * as Command from "effect/cli/Command"
 import * as Effect from "effect/Effect"
 import * as Struct from "effect/Struct"

@@ -1,6 +1,6 @@
 /** `distri db add`, `update`, `delete` and `drop`. */
 import { Client, LogIndex } from "@distri/core"
-import { listTriggers } from "@distri/core/unstable/client/triggers"
+import { listTriggers } from "@distri/core/client/triggers"
 import {
   operatorNames,
   UpdateDocument,

@@ -1,7 +1,7 @@
 /** Updates or deletes all matches of a filter in atomic batches, after a preview (CM8, DA44). */
 import { Client } from "@distri/core"
-import { editByFilter } from "@distri/core/unstable/client/bulkEditing"
-import type { EditByFilter } from "@distri/core/unstable/cloud/BulkEditServices"
+import { editByFilter } from "@distri/core/client/bulkEditing"
+import type { EditByFilter } from "@distri/core/cloud/BulkEditServices"
 import { matchesMax } from "@distri/store/command/Limits"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"

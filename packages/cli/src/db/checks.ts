@@ -2,7 +2,7 @@
 import { Client } from "@distri/core"
 import { checkDocuments, editDocument, fetchShapes, noteEdit } from "@distri/core/client/editing"
 import { type Edit, formatIssues } from "@distri/core/cloud/EditServices"
-import { withoutTriggers } from "@distri/core/unstable/client/triggers"
+import { withoutTriggers } from "@distri/core/client/triggers"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import { booleanFlag } from "../Flags.ts"

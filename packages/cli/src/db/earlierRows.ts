@@ -9,8 +9,8 @@ import {
   type Classification,
   ClassifyRows,
   type RowForm
-} from "@distri/core/unstable/cloud/BulkEditServices"
-import type { StoredTypes } from "@distri/core/unstable/cloud/StoredTypes"
+} from "@distri/core/cloud/BulkEditServices"
+import type { StoredTypes } from "@distri/core/cloud/StoredTypes"
 import { equals, isObject } from "@distri/store/value/Compare"
 import type { Decoded } from "@distri/store/value/Json"
 import * as Packed from "@distri/store/value/Packed"

@@ -2,7 +2,7 @@
 import { Client } from "@distri/core"
 import { ifAvailable } from "@distri/core/client/editing"
 import { ListMigrations } from "@distri/core/cloud/DataServices"
-import { findMatches } from "@distri/core/unstable/client/bulkEditing"
+import { findMatches } from "@distri/core/client/bulkEditing"
 import type { Operators } from "@distri/store/command/Command"
 import { compile } from "@distri/store/filter/compile"
 import * as Filter from "@distri/store/filter/Filter"

@@ -1,8 +1,8 @@
 /** Takes the documents of an import or a restore through the data path: first as a dry run, then by `bulkLoad` (DA44). */
 import { Client } from "@distri/core"
 import { formatIssues } from "@distri/core/cloud/EditServices"
-import { inBatches, sendBatch } from "@distri/core/unstable/client/bulkEditing"
-import { EditRefused, type Load } from "@distri/core/unstable/cloud/BulkEditServices"
+import { inBatches, sendBatch } from "@distri/core/client/bulkEditing"
+import { EditRefused, type Load } from "@distri/core/cloud/BulkEditServices"
 import { batchMax } from "@distri/store/command/Limits"
 import {
   BatchRefused,

@@ -6,7 +6,7 @@
  */
 import { Client } from "@distri/core"
 import type { Edit } from "@distri/core/cloud/EditServices"
-import type { StoredType } from "@distri/core/unstable/cloud/StoredTypes"
+import type { StoredType } from "@distri/core/cloud/StoredTypes"
 import { batchMax } from "@distri/store/command/Limits"
 import type { Document } from "@distri/store/value/Value"
 import { groupBy } from "effect/Array"

@@ -1,7 +1,7 @@
 /** Lets `distri db find --fields` name `$score`, which no document stores (VE9). */
 import * as Projection from "@distri/store/query/Projection"
 import type { Query } from "@distri/store/query/Query"
-import * as Near from "@distri/store/unstable/vector/Near"
+import * as Near from "@distri/store/vector/Near"
 import type { Fields } from "@distri/store/value/Value"
 
 /** Returns the query to send, and the function that makes the output for each of its documents. */

@@ -1,6 +1,6 @@
 /** `distri engine move`: moves a running cloud to PostgreSQL. `steps.ts` has the protocol. */
-import { obeysHold } from "@distri/core/unstable/cloud/MoveServices"
-import { withPassword } from "@distri/node/unstable/internal/postgresUrl"
+import { obeysHold } from "@distri/core/cloud/MoveServices"
+import { withPassword } from "@distri/node/internal/postgresUrl"
 import * as Command from "effect/cli/Command"
 import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
@@ -40,7 +40,7 @@ const open = Effect.fnUntraced(function* (url: string | undefined) {
   if (!/^postgres(ql)?$/i.test(scheme))
     return yield* failCommand(`the scheme "${scheme}" is not supported; use --to ${urlForm}`)
   const Move = yield* Effect.tryPromise({
-    try: () => import("@distri/postgres/unstable/internal/move"),
+    try: () => import("@distri/postgres/internal/move"),
     catch: (error) =>
       new UserError({ issue: `${(error as Error).message}\ninstall @distri/postgres` })
   })

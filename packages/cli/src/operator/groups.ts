@@ -1,7 +1,7 @@
 /** Tells the operator if the group of `queues pause` or `queues resume` matches nothing (WF108). */
 import { Client, ListJobs, type Work } from "@distri/core"
 import { FindGroup } from "@distri/core/cloud/workflows/WorkflowServices"
-import { nearNames } from "@distri/core/unstable/nearNames"
+import { nearNames } from "@distri/core/nearNames"
 import * as Effect from "effect/Effect"
 import { formatNumber, note } from "../Output.ts"
 

@@ -1,8 +1,8 @@
 /** Turns a moment of a storage's log archive into an ordinary backup file, and says which moment that is (CB10). */
 import type { Storage } from "@distri/core"
-import * as Replay from "@distri/core/unstable/database/node/Replay"
-import * as LogArchive from "@distri/core/unstable/storage/pure/LogArchive"
-import * as RestorePoints from "@distri/core/unstable/storage/pure/RestorePoints"
+import * as Replay from "@distri/core/database/node/Replay"
+import * as LogArchive from "@distri/core/storage/pure/LogArchive"
+import * as RestorePoints from "@distri/core/storage/pure/RestorePoints"
 import { keysOf } from "@distri/core/storage/pure/StoredBackups"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"

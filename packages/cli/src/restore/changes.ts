@@ -1,7 +1,7 @@
 /** `distri restore --changes`: counts what the archived log has changed, to find the moment before a mistake (CB15). */
 import type { Position } from "@distri/core/storage/pure/StoredBackups"
-import { isSystemCollection } from "@distri/core/unstable/database/node/internal/systemCollections"
-import { compare } from "@distri/core/unstable/storage/pure/RestorePoints"
+import { isSystemCollection } from "@distri/core/database/node/internal/systemCollections"
+import { compare } from "@distri/core/storage/pure/RestorePoints"
 import type { Effects } from "@distri/store/apply/apply"
 import * as Tree from "@distri/store/tree/Tree"
 import type * as Command from "effect/cli/Command"

@@ -1,6 +1,6 @@
 /** `distri restore --filter`: shows what would change in a running cloud, and with `--yes` changes it (BK19). */
 import { Backup, Client } from "@distri/core"
-import { editByFilter } from "@distri/core/unstable/client/bulkEditing"
+import { editByFilter } from "@distri/core/client/bulkEditing"
 import { compile } from "@distri/store/filter/compile"
 import * as Filter from "@distri/store/filter/Filter"
 import type { Document, Fields } from "@distri/store/value/Value"

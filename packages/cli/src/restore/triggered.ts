@@ -6,9 +6,9 @@
  */
 import { Client } from "@distri/core"
 import type { ReferenceInfo } from "@distri/core/cloud/DataServices"
-import { sendBatch } from "@distri/core/unstable/client/bulkEditing"
-import { listTriggers } from "@distri/core/unstable/client/triggers"
-import type { BulkEdit } from "@distri/core/unstable/cloud/BulkEditServices"
+import { sendBatch } from "@distri/core/client/bulkEditing"
+import { listTriggers } from "@distri/core/client/triggers"
+import type { BulkEdit } from "@distri/core/cloud/BulkEditServices"
 import type { Document } from "@distri/store/value/Value"
 import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"

@@ -3,7 +3,7 @@
  * bring back access or to cascade (BK20, BK21).
  */
 import { Backup, Client } from "@distri/core"
-import { listTriggers, withoutTriggers } from "@distri/core/unstable/client/triggers"
+import { listTriggers, withoutTriggers } from "@distri/core/client/triggers"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import * as Struct from "effect/Struct"

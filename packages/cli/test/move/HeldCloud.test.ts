@@ -1,6 +1,6 @@
 /** What an operator sees while a move holds the writes. */
 import { Client } from "@distri/core"
-import { SetMove } from "@distri/core/unstable/cloud/MoveServices"
+import { SetMove } from "@distri/core/cloud/MoveServices"
 import { DistriNode } from "@distri/node"
 import { assert, it } from "@effect/vitest"
 import * as Context from "effect/Context"

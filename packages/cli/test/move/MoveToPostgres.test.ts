@@ -3,7 +3,7 @@
 import { Client, Collection, Storage, StorageStats } from "@distri/core"
 import { MemoryBucket } from "@distri/core/storage/MemoryBucket"
 import { PostgresEngine } from "@distri/postgres"
-import * as Move from "@distri/postgres/unstable/internal/move"
+import * as Move from "@distri/postgres/internal/move"
 import { assert } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"

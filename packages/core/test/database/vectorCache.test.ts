@@ -1,7 +1,7 @@
 // @module-tag long
 import { assert, it, onTestFinished } from "@effect/vitest"
 import { parsePath } from "@distri/store/filter/Path"
-import { rowsOf } from "@distri/store/unstable/vector/blocks"
+import { rowsOf } from "@distri/store/vector/blocks"
 import { setImmediate } from "node:timers/promises"
 import { setFlagsFromString } from "node:v8"
 import { runInNewContext } from "node:vm"

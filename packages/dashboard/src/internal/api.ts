@@ -6,7 +6,7 @@ import type { WorkSummary } from "@distri/core/cloud/workflows/Work"
 import type { BuildSummary, SlowQuery } from "@distri/core/database/protocol/IndexStats"
 import type { EngineServers } from "@distri/core/log/LogEngine"
 import type { CollectionInfo } from "@distri/core/rpc/UpdateInfo"
-import type { PoolStats } from "@distri/core/unstable/threads/ThreadStats"
+import type { PoolStats } from "@distri/core/threads/ThreadStats"
 import type { SupervisorStatus } from "../Supervisor.ts"
 
 /** A value after `JSON.stringify` and `JSON.parse`: a date has become its ISO text. */

@@ -2,7 +2,7 @@
 import { Client } from "@distri/core/client/Client"
 import * as OwnClient from "@distri/core/client/OwnClient"
 import type { CloudNode } from "@distri/core/cloud/CloudNode"
-import { FileHost } from "@distri/core/unstable/functions/FileHost"
+import { FileHost } from "@distri/core/functions/FileHost"
 import { isDeclared } from "@distri/core/rpc/Policy"
 import * as Service from "@distri/core/rpc/Service"
 import * as Effect from "effect/Effect"

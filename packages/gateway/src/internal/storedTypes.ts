@@ -3,11 +3,11 @@
  * The collection's schema tells which strings those are, in documents, filters and updates alike.
  */
 import { expectedDate, parseDate, withIsoDates } from "@distri/core/rpc/codec/isoDates"
-import { dimensionsIn } from "@distri/core/unstable/database/collection/internal/vectorFields"
+import { dimensionsIn } from "@distri/core/database/collection/internal/vectorFields"
 import { isUntyped } from "@distri/core/rpc/codec/Parts"
 import * as Base64 from "@distri/store/value/Base64"
 import { isObject } from "@distri/store/value/Compare"
-import { quantize } from "@distri/store/unstable/vector/Vector"
+import { quantize } from "@distri/store/vector/Vector"
 import type { Value } from "@distri/store/value/Value"
 import * as Record from "effect/Record"
 import * as Schema from "effect/Schema"

@@ -1,7 +1,7 @@
 /** Decodes the documents of users. The typed API leaves some of these checks to the compiler. */
 import { withIsoDates } from "@distri/core/rpc/codec/isoDates"
 import { InvalidDocument } from "@distri/store/command/Refusal"
-import { unshared } from "@distri/core/unstable/rpc/codec/unshared"
+import { unshared } from "@distri/core/rpc/codec/unshared"
 import * as Effect from "effect/Effect"
 import * as Record from "effect/Record"
 import * as Schema from "effect/Schema"

@@ -1,5 +1,5 @@
 /** Lets the leader delete old changes, dropped collections and indexes, idle sessions and old keys (`sql/prune.ts`). */
-import { leaderTask } from "@distri/core/unstable/log/leaderTask"
+import { leaderTask } from "@distri/core/log/leaderTask"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
 import type { Server } from "./server.ts"

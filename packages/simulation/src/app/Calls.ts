@@ -1,6 +1,6 @@
 /** Makes the calls of a script, and keeps their outcomes. */
 import type { FullClient } from "@distri/core/client/Client"
-import { definitionOf } from "@distri/core/unstable/functions/protocol/PresenceService"
+import { definitionOf } from "@distri/core/functions/protocol/PresenceService"
 import { CurrentHeaders } from "@distri/core/rpc/Claims"
 import * as Parts from "@distri/core/rpc/codec/Parts"
 import { addressHeader, isByAddress, listOf } from "@distri/core/rpc/Limit"

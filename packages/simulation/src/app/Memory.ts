@@ -1,6 +1,6 @@
 /** Remembers the users, the successful calls and the stored documents of a run, whose values later calls use. */
 import type { Person, TestUser } from "@distri/core/cloud/TestUsers"
-import { collectionInfos } from "@distri/core/unstable/functions/node/Inspection"
+import { collectionInfos } from "@distri/core/functions/node/Inspection"
 import type { State, Stored } from "@distri/store/state/State"
 import * as Tree from "@distri/store/tree/Tree"
 import * as Iterable from "effect/Iterable"

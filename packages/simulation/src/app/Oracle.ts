@@ -1,7 +1,7 @@
 /** Compares a running cloud with what its program declares: schemas, live queries, invariants and workflows. */
 import { Client, type FullClient } from "@distri/core/client/Client"
 import type { Database } from "@distri/core/database/node/Database"
-import * as Inspection from "@distri/core/unstable/functions/node/Inspection"
+import * as Inspection from "@distri/core/functions/node/Inspection"
 import { of as partsOf } from "@distri/core/rpc/codec/Parts"
 import * as Service from "@distri/core/rpc/Service"
 import * as Verdict from "@distri/core/Verdict"

@@ -12,7 +12,7 @@
  *   the program's own objects.
  */
 import { DbWrite } from "@distri/core/functions/DbWrite"
-import { type Intermediary, userKindOf } from "@distri/core/unstable/functions/node/Inspection"
+import { type Intermediary, userKindOf } from "@distri/core/functions/node/Inspection"
 import type { State } from "@distri/store/state/State"
 import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"

@@ -4,7 +4,7 @@
  * no source.
  */
 import { callSitesOf, placeOf } from "@distri/core/callSites"
-import type { WriteWitness } from "@distri/core/unstable/functions/node/Inspection"
+import type { WriteWitness } from "@distri/core/functions/node/Inspection"
 import * as Effect from "effect/Effect"
 
 export class UnrunWrites {

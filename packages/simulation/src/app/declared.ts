@@ -2,7 +2,7 @@
 import type * as Collection from "@distri/core/database/collection/Collection"
 import { Database } from "@distri/core/database/node/Database"
 import type { Found } from "@distri/core/database/protocol/Documents"
-import { codecOf } from "@distri/core/unstable/functions/node/Inspection"
+import { codecOf } from "@distri/core/functions/node/Inspection"
 import * as Service from "@distri/core/rpc/Service"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"

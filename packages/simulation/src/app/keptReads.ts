@@ -4,7 +4,7 @@
  */
 import { DbRead } from "@distri/core/functions/DbRead"
 import { DbWrite } from "@distri/core/functions/DbWrite"
-import type { Intermediary } from "@distri/core/unstable/functions/node/Inspection"
+import type { Intermediary } from "@distri/core/functions/node/Inspection"
 import { copy } from "@distri/store/value/Copy"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"

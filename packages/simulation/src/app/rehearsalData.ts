@@ -1,8 +1,8 @@
 /** Compares what is stored with the collections that a release declares. */
 import type * as Collection from "@distri/core/database/collection/Collection"
 import type { Database } from "@distri/core/database/node/Database"
-import { upgradeFailed } from "@distri/core/unstable/functions/node/Inspection"
-import { createDeclared } from "@distri/core/unstable/database/node/internal/createDeclared"
+import { upgradeFailed } from "@distri/core/functions/node/Inspection"
+import { createDeclared } from "@distri/core/database/node/internal/createDeclared"
 import { matchesMax } from "@distri/store/command/Limits"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"

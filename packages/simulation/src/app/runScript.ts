@@ -1,8 +1,8 @@
 /** One run of `Sim.check`: starts the application's nodes, and a client that plays drawn or given steps. */
 import { Client } from "@distri/core/client/Client"
 import type { CloudNodeOptions } from "@distri/core/cloud/CloudNode"
-import { Witness } from "@distri/core/unstable/functions/node/Inspection"
-import * as ImpureQueries from "@distri/core/unstable/functions/queries/ImpureQueries"
+import { Witness } from "@distri/core/functions/node/Inspection"
+import * as ImpureQueries from "@distri/core/functions/queries/ImpureQueries"
 import { Uptime } from "@distri/core/Uptime"
 import * as Parts from "@distri/core/rpc/codec/Parts"
 import type * as Service from "@distri/core/rpc/Service"

@@ -12,7 +12,7 @@
  * scheduler (`SimProcess.ts`). The position in the ready queue is a field, so that a nested drain continues
  * from there and runs no task twice.
  */
-import { InProcessThread } from "@distri/core/unstable/threads/InProcessThread"
+import { InProcessThread } from "@distri/core/threads/InProcessThread"
 import type * as Fiber from "effect/Fiber"
 import type { Random } from "../random/Random.ts"
 import type { Budget } from "./Budget.ts"

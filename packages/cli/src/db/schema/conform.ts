@@ -4,9 +4,9 @@
  * Nothing is guessed: what cannot be converted without loss stays, and a node refuses it. A name or a value that an
  * earlier schema accepts stays too, because only its upgrade knows what it means. Only a vector is stored with loss.
  */
-import type { Form, StoredType, StoredTypes } from "@distri/core/unstable/cloud/StoredTypes"
+import type { Form, StoredType, StoredTypes } from "@distri/core/cloud/StoredTypes"
 import { own } from "@distri/store/filter/Path"
-import { quantize } from "@distri/store/unstable/vector/Vector"
+import { quantize } from "@distri/store/vector/Vector"
 import * as Base64 from "@distri/store/value/Base64"
 import { equals, isObject } from "@distri/store/value/Compare"
 import type { Fields, Value } from "@distri/store/value/Value"

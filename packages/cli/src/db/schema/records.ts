@@ -6,7 +6,7 @@ import {
   DescribeDocuments,
   type StoredType,
   type StoredTypes
-} from "@distri/core/unstable/cloud/StoredTypes"
+} from "@distri/core/cloud/StoredTypes"
 import * as Effect from "effect/Effect"
 import * as Equal from "effect/Equal"
 import * as Stream from "effect/Stream"

@@ -1,6 +1,6 @@
 /** Converts the lists of numbers that stand for vectors in a document, an update or a filter (VE9). */
-import type { StoredType } from "@distri/core/unstable/cloud/StoredTypes"
-import { quantize } from "@distri/store/unstable/vector/Vector"
+import type { StoredType } from "@distri/core/cloud/StoredTypes"
+import { quantize } from "@distri/store/vector/Vector"
 import { isObject } from "@distri/store/value/Compare"
 import type { Fields, Value } from "@distri/store/value/Value"
 import * as Record from "effect/Record"

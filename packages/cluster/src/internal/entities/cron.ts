@@ -32,7 +32,7 @@ import { makeIsPassedOver } from "./cronOrder.ts"
 import * as CronZone from "./cronZone.ts"
 import { CurrentMessage, type Guard, type Handlers, type Message } from "./entities.ts"
 import { updateOf } from "./requestUpdates.ts"
-import { RawDatabase } from "@distri/core/unstable/database/node/RawDatabase"
+import { RawDatabase } from "@distri/core/database/node/RawDatabase"
 
 type Write = (operations: ReadonlyArray<SingleOperation>) => Effect.Effect<void, WriteError>
 

@@ -2,7 +2,7 @@
  * Records the entities that this node registers, cron jobs among them. From that it knows which
  * stored requests the node can read. It also puts Distri's guards around their handlers.
  */
-import { unshared } from "@distri/core/unstable/rpc/codec/unshared"
+import { unshared } from "@distri/core/rpc/codec/unshared"
 import { Abandon, Persisted } from "effect/cluster/ClusterSchema"
 import * as Entity from "effect/cluster/Entity"
 import type { Sharding } from "effect/cluster/Sharding"

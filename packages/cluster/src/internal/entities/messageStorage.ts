@@ -42,7 +42,7 @@ import type { MessageReads } from "./messageReads.ts"
 import { troubleFields, updateOf } from "./requestUpdates.ts"
 import type * as Screening from "./screening.ts"
 import { guardReads } from "./unreadable.ts"
-import { RawDatabase } from "@distri/core/unstable/database/node/RawDatabase"
+import { RawDatabase } from "@distri/core/database/node/RawDatabase"
 import { CurrentReplay } from "../workflows/replay.ts"
 
 const { Duplicate, Success } = MessageStorage.SaveResultEncoded

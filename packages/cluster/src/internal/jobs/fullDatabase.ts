@@ -3,7 +3,7 @@
  * had other effects. The next one starts only once there is room, so an outage of any length costs one attempt.
  */
 import type { Database } from "@distri/core/database/node/Database"
-import { isDatabaseFull } from "@distri/core/unstable/rpc/databaseFull"
+import { isDatabaseFull } from "@distri/core/rpc/databaseFull"
 import type * as Cause from "effect/Cause"
 import type { Job } from "../storage/collections.ts"
 

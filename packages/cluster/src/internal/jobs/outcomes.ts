@@ -4,8 +4,8 @@
  */
 import { Database } from "@distri/core/database/node/Database"
 import { keepDefect } from "@distri/core/rpc/FailureSink"
-import { maskFor } from "@distri/core/unstable/cloud/internal/failures/output"
-import * as WriteHold from "@distri/core/unstable/database/node/writeHold"
+import { maskFor } from "@distri/core/cloud/internal/failures/output"
+import * as WriteHold from "@distri/core/database/node/writeHold"
 import type { Operators, SingleOperation } from "@distri/store/command/Command"
 import type { Fields } from "@distri/store/value/Value"
 import * as Arr from "effect/Array"

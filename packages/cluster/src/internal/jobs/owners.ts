@@ -3,7 +3,7 @@
  * A deletion that they have all missed is found when the schedule is next due.
  */
 import { Database } from "@distri/core/database/node/Database"
-import { rawOf } from "@distri/core/unstable/database/node/RawDatabase"
+import { rawOf } from "@distri/core/database/node/RawDatabase"
 import type { Change } from "@distri/store/watch/Change"
 import * as Arr from "effect/Array"
 import * as Cause from "effect/Cause"

@@ -1,6 +1,6 @@
 /** Stores the results of a job's blocks in the job, on condition that its worker still has the claim. */
 import type { Found } from "@distri/core/database/protocol/Documents"
-import { rawOf } from "@distri/core/unstable/database/node/RawDatabase"
+import { rawOf } from "@distri/core/database/node/RawDatabase"
 import type { Operators, SingleOperation } from "@distri/store/command/Command"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"

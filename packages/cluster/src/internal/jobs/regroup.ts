@@ -4,7 +4,7 @@
  */
 import { Database } from "@distri/core/database/node/Database"
 import type { Found } from "@distri/core/database/protocol/Documents"
-import { rawOf } from "@distri/core/unstable/database/node/RawDatabase"
+import { rawOf } from "@distri/core/database/node/RawDatabase"
 import type { SingleOperation } from "@distri/store/command/Command"
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"

@@ -5,8 +5,8 @@
  * if the earliest schedule stays due. All go by log time, so a wrong clock on a runner has no effect.
  */
 import { Database } from "@distri/core/database/node/Database"
-import { logFull } from "@distri/core/unstable/rpc/databaseFull"
-import * as WriteHold from "@distri/core/unstable/database/node/writeHold"
+import { logFull } from "@distri/core/rpc/databaseFull"
+import * as WriteHold from "@distri/core/database/node/writeHold"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"

@@ -12,7 +12,7 @@
  */
 import { Database } from "@distri/core/database/node/Database"
 import { restartsOften } from "@distri/core/RestartsOften"
-import * as WriteHold from "@distri/core/unstable/database/node/writeHold"
+import * as WriteHold from "@distri/core/database/node/writeHold"
 import type { SingleOperation } from "@distri/store/command/Command"
 import type { LogIndex } from "@distri/store/value/LogIndex"
 import * as Arr from "effect/Array"

@@ -1,7 +1,7 @@
 /** Counts and lists runs, and describes one with its steps. */
 import * as Work from "@distri/core/cloud/workflows/Work"
 import type { ListRuns } from "@distri/core/cloud/workflows/WorkflowServices"
-import { Masker } from "@distri/core/unstable/cloud/internal/failures/Masker"
+import { Masker } from "@distri/core/cloud/internal/failures/Masker"
 import * as Arr from "effect/Array"
 import type { Snowflake } from "effect/cluster/Snowflake"
 import * as Effect from "effect/Effect"

@@ -9,7 +9,7 @@ import type {
   SteerSchedule
 } from "@distri/core/cloud/workflows/WorkflowServices"
 import { Database } from "@distri/core/database/node/Database"
-import { Masker } from "@distri/core/unstable/cloud/internal/failures/Masker"
+import { Masker } from "@distri/core/cloud/internal/failures/Masker"
 import type { Operators, SingleOperation } from "@distri/store/command/Command"
 import type { Fields } from "@distri/store/value/Value"
 import * as Arr from "effect/Array"

@@ -2,7 +2,7 @@
 import type { ListSchedules, SteerSchedule } from "@distri/core/cloud/workflows/WorkflowServices"
 import { Database } from "@distri/core/database/node/Database"
 import { exactJson } from "@distri/core/rpc/codec/exactJson"
-import { Masker } from "@distri/core/unstable/cloud/internal/failures/Masker"
+import { Masker } from "@distri/core/cloud/internal/failures/Masker"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"

@@ -3,7 +3,7 @@
  *
  * Probes must not use timers, promises or random numbers, because only the first simulation in a process runs them.
  */
-import { makeEffectCheck, type Probes } from "@distri/core/unstable/effectCheck"
+import { makeEffectCheck, type Probes } from "@distri/core/effectCheck"
 import * as ClusterCron from "effect/cluster/ClusterCron"
 import { Sharding } from "effect/cluster/Sharding"
 import * as Cron from "effect/Cron"

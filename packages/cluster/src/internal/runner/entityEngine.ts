@@ -1,6 +1,6 @@
 /** Loads the engine of 0.1.0 if the cloud has not switched to the journal, or still has one of its runs (WF44). */
 import { Database } from "@distri/core/database/node/Database"
-import { lazyModule } from "@distri/core/unstable/lazyModule"
+import { lazyModule } from "@distri/core/lazyModule"
 import * as Effect from "effect/Effect"
 import { constTrue, identity } from "effect/Function"
 import * as Latch from "effect/Latch"

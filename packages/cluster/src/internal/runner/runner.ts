@@ -1,7 +1,7 @@
 /** Builds a runner: Effect's sharding and workflow engine, on Distri's storage and with Distri's guards. */
 import { CloudNode } from "@distri/core/cloud/CloudNode"
 import { Database } from "@distri/core/database/node/Database"
-import * as WriteHold from "@distri/core/unstable/database/node/writeHold"
+import * as WriteHold from "@distri/core/database/node/writeHold"
 import { MessageStorage } from "effect/cluster/MessageStorage"
 import * as RunnerAddress from "effect/cluster/RunnerAddress"
 import * as RunnerHealth from "effect/cluster/RunnerHealth"

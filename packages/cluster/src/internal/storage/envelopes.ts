@@ -1,6 +1,6 @@
 /** The hashes, names and texts by which work is stored and shown. */
-import { Masker } from "@distri/core/unstable/cloud/internal/failures/Masker"
-import { maskFor } from "@distri/core/unstable/cloud/internal/failures/output"
+import { Masker } from "@distri/core/cloud/internal/failures/Masker"
+import { maskFor } from "@distri/core/cloud/internal/failures/output"
 import * as JsonMarks from "@distri/core/rpc/codec/jsonMarks"
 import * as Sha256 from "@distri/core/sha256"
 import { toWellFormed } from "@distri/store/value/Text"

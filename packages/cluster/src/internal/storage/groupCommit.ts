@@ -8,7 +8,7 @@ import * as Effect from "effect/Effect"
 import * as FiberSet from "effect/FiberSet"
 import { isTransient } from "./collections.ts"
 import { Database } from "@distri/core/database/node/Database"
-import { rawOf } from "@distri/core/unstable/database/node/RawDatabase"
+import { rawOf } from "@distri/core/database/node/RawDatabase"
 
 export interface Write {
   /** Operations that change nothing, but can refuse the batch. Equal objects are sent once. */

@@ -1,6 +1,6 @@
 /** Answers an operator who names work that does not exist, or asks for an action that its state does not allow. */
 import { ActionRefused, WorkNotFound } from "@distri/core/cloud/workflows/WorkflowServices"
-import { nearNames } from "@distri/core/unstable/nearNames"
+import { nearNames } from "@distri/core/nearNames"
 import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"
 

@@ -1,4 +1,4 @@
-import { copierOf } from "@distri/core/unstable/rpc/codec/copyDecoded"
+import { copierOf } from "@distri/core/rpc/codec/copyDecoded"
 import * as SchemaAST from "effect/SchemaAST"
 import type * as Workflow from "effect/workflow/Workflow"
 

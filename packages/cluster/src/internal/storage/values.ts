@@ -1,7 +1,7 @@
 /** The JSON of payloads, results and signals. It carries a value as a call does (FN30), and is a stored format. */
 import { exactJson } from "@distri/core/rpc/codec/exactJson"
 import * as JsonMarks from "@distri/core/rpc/codec/jsonMarks"
-import { secretsIn } from "@distri/core/unstable/cloud/internal/failures/Masker"
+import { secretsIn } from "@distri/core/cloud/internal/failures/Masker"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import { memoize } from "effect/Function"

@@ -4,7 +4,7 @@ import {
   type Steps,
   toHandler,
   type WithoutMistake
-} from "@distri/core/unstable/functions/node/LocalMutations"
+} from "@distri/core/functions/node/LocalMutations"
 import type * as Options from "@distri/core/Options"
 import * as Verdict from "@distri/core/Verdict"
 import { Sharding } from "effect/cluster/Sharding"

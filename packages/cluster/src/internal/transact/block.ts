@@ -2,7 +2,7 @@
  * A block of `transact`, and the text of its result. That text is stored. It is the JSON of an `Exit`, as in the
  * journal of a run.
  */
-import { toHandler } from "@distri/core/unstable/functions/node/LocalMutations"
+import { toHandler } from "@distri/core/functions/node/LocalMutations"
 import { exactJson } from "@distri/core/rpc/codec/exactJson"
 import * as JsonMarks from "@distri/core/rpc/codec/jsonMarks"
 import * as Verdict from "@distri/core/Verdict"

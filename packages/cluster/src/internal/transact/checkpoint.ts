@@ -1,5 +1,5 @@
 /** Runs a block of `checkpoint`: a transaction whose commit only checks that this node still has the work (WF86). */
-import * as LocalMutations from "@distri/core/unstable/functions/node/LocalMutations"
+import * as LocalMutations from "@distri/core/functions/node/LocalMutations"
 import * as Verdict from "@distri/core/Verdict"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"

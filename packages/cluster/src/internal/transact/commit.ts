@@ -5,10 +5,10 @@
  * A _fence_ is a receipt that stores nothing. After a doubt, its block is tried again under the same idempotency key.
  */
 import { DbWrite } from "@distri/core/functions/DbWrite"
-import { NotCommitted, type Run } from "@distri/core/unstable/functions/node/LocalMutations"
+import { NotCommitted, type Run } from "@distri/core/functions/node/LocalMutations"
 import { Database } from "@distri/core/database/node/Database"
-import * as WriteHold from "@distri/core/unstable/database/node/writeHold"
-import { logFull } from "@distri/core/unstable/rpc/databaseFull"
+import * as WriteHold from "@distri/core/database/node/writeHold"
+import { logFull } from "@distri/core/rpc/databaseFull"
 import type { SingleOperation } from "@distri/store/command/Command"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"

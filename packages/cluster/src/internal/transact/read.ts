@@ -1,5 +1,5 @@
 /** Runs a block of `read`, wherever it is safe (WF84). */
-import * as LocalMutations from "@distri/core/unstable/functions/node/LocalMutations"
+import * as LocalMutations from "@distri/core/functions/node/LocalMutations"
 import * as Verdict from "@distri/core/Verdict"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"

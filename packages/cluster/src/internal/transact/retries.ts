@@ -1,6 +1,6 @@
 /** Reads from the failure of an attempt what it asks of the next one (WF87). */
-import { isWrongDimensions } from "@distri/core/unstable/database/collection/internal/vectorFields"
-import { isOversized } from "@distri/core/unstable/functions/node/LocalMutations"
+import { isWrongDimensions } from "@distri/core/database/collection/internal/vectorFields"
+import { isOversized } from "@distri/core/functions/node/LocalMutations"
 import * as Cause from "effect/Cause"
 import * as Duration from "effect/Duration"
 import * as Option from "effect/Option"

@@ -1,7 +1,7 @@
 /** Finds the job, run or message in which `transact` was called, and runs the block as a part of it. */
 import { Database } from "@distri/core/database/node/Database"
-import * as LocalMutations from "@distri/core/unstable/functions/node/LocalMutations"
-import * as LocalQueries from "@distri/core/unstable/functions/node/LocalQueries"
+import * as LocalMutations from "@distri/core/functions/node/LocalMutations"
+import * as LocalQueries from "@distri/core/functions/node/LocalQueries"
 import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"

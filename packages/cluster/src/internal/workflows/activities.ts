@@ -1,5 +1,5 @@
 /** Runs the activities of a replay. An activity is one write, after it has run and before the body goes on. */
-import { Supervisor } from "@distri/core/unstable/supervisor"
+import { Supervisor } from "@distri/core/supervisor"
 import type { SingleOperation } from "@distri/store/command/Command"
 import * as Cause from "effect/Cause"
 import * as Clock from "effect/Clock"

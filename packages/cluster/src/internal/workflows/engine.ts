@@ -3,9 +3,9 @@
  * step, and its end. `store.ts` has the stored form, and `scheduler.ts` decides which node executes a run.
  */
 import { Database } from "@distri/core/database/node/Database"
-import { witnessed } from "@distri/core/unstable/functions/node/Inspection"
+import { witnessed } from "@distri/core/functions/node/Inspection"
 import { withoutSpan } from "@distri/core/rpc/Tracing"
-import { Supervisor } from "@distri/core/unstable/supervisor"
+import { Supervisor } from "@distri/core/supervisor"
 import type { SingleOperation } from "@distri/store/command/Command"
 import { Sharding } from "effect/cluster/Sharding"
 import * as Context from "effect/Context"

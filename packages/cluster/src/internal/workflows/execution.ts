@@ -7,7 +7,7 @@
  * ```
  */
 import * as Tracing from "@distri/core/rpc/Tracing"
-import { Supervisor } from "@distri/core/unstable/supervisor"
+import { Supervisor } from "@distri/core/supervisor"
 import * as Cause from "effect/Cause"
 import { Abandon } from "effect/cluster/ClusterSchema"
 import * as Context from "effect/Context"

@@ -1,7 +1,7 @@
 /** Takes a replay from its claim to its last write: loads the journal, runs the body, and stores the outcome. */
 import { keepDefect } from "@distri/core/rpc/FailureSink"
-import { Masker, secretsIn } from "@distri/core/unstable/cloud/internal/failures/Masker"
-import { logFailure } from "@distri/core/unstable/rpc/databaseFull"
+import { Masker, secretsIn } from "@distri/core/cloud/internal/failures/Masker"
+import { logFailure } from "@distri/core/rpc/databaseFull"
 import * as Cause from "effect/Cause"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"

@@ -6,7 +6,7 @@
  * A supervisor recognizes the branches of a race: they start without a parent, and the fiber that has started them
  * then blocks on their `Set`. A root fiber has only the first trait, and a branch of `Effect.all` only the second.
  */
-import { type AnyFiber, combine, type Supervisor } from "@distri/core/unstable/supervisor"
+import { type AnyFiber, combine, type Supervisor } from "@distri/core/supervisor"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"

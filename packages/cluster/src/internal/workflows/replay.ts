@@ -9,7 +9,7 @@
  */
 import type { FunctionHost } from "@distri/core/database/node/FunctionHost"
 import type { WriteError } from "@distri/core/database/protocol/DatabaseError"
-import type { Supervisor } from "@distri/core/unstable/supervisor"
+import type { Supervisor } from "@distri/core/supervisor"
 import type { SingleOperation } from "@distri/store/command/Command"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"

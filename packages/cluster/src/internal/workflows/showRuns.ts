@@ -1,7 +1,7 @@
 /** Turns a run and its journal into what an operator sees. */
 import type * as Work from "@distri/core/cloud/workflows/Work"
 import * as JsonMarks from "@distri/core/rpc/codec/jsonMarks"
-import { Masker } from "@distri/core/unstable/cloud/internal/failures/Masker"
+import { Masker } from "@distri/core/cloud/internal/failures/Masker"
 import * as Effect from "effect/Effect"
 import { retryPrefix, sleepPrefix } from "../storage/effectInternals.ts"
 import { asText, dateOf } from "../storage/envelopes.ts"

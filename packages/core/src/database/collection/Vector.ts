@@ -10,7 +10,7 @@
  */
 import * as Schema from "effect/Schema"
 import { dimensionsMax } from "@distri/store/command/Limits"
-import { cosineTo, isVector, quantize, squareOf } from "@distri/store/unstable/vector/Vector"
+import { cosineTo, isVector, quantize, squareOf } from "@distri/store/vector/Vector"
 import { dimensionsKey, wrongDimensions } from "./internal/vectorFields.ts"
 
 /**

@@ -6,7 +6,7 @@
  */
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
-import * as Hold from "@distri/store/unstable/apply/hold"
+import * as Hold from "@distri/store/apply/hold"
 import type { FunctionHost } from "./FunctionHost.ts"
 
 type Host = Pick<FunctionHost, "current" | "onState">

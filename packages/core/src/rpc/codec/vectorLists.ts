@@ -6,7 +6,7 @@ import * as SchemaAST from "effect/SchemaAST"
 import * as SchemaGetter from "effect/SchemaGetter"
 import * as SchemaIssue from "effect/SchemaIssue"
 import * as SchemaTransformation from "effect/SchemaTransformation"
-import { quantize } from "@distri/store/unstable/vector/Vector"
+import { quantize } from "@distri/store/vector/Vector"
 import { rewriteSchema, withEncoding } from "./rewriteSchema.ts"
 
 type AST = SchemaAST.AST

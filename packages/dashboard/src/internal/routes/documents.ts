@@ -6,8 +6,8 @@ import { checkDocuments, editDocument, fetchShapes, ifAvailable } from "@distri/
 import { describeEdit, type Edit } from "@distri/core/cloud/EditServices"
 import { ReadFile } from "@distri/core/functions/files/ReadFile"
 import { decodeUtf8 } from "@distri/core/rpc/codec/JsonCodec"
-import { OperatorName } from "@distri/core/unstable/client/operatorName"
-import { readHistory, withoutTriggers } from "@distri/core/unstable/client/triggers"
+import { OperatorName } from "@distri/core/client/operatorName"
+import { readHistory, withoutTriggers } from "@distri/core/client/triggers"
 import {
   badRequest,
   bytesType,

@@ -6,7 +6,7 @@
  */
 import type * as Collection from "@distri/core/database/collection/Collection"
 import type { Found } from "@distri/core/database/protocol/Documents"
-import { codecOf, type DocumentCodec } from "@distri/core/unstable/functions/node/Inspection"
+import { codecOf, type DocumentCodec } from "@distri/core/functions/node/Inspection"
 import { operatorNames, type UpdateDocument } from "@distri/store/command/Command"
 import {
   BatchRefused,
@@ -18,7 +18,7 @@ import {
 } from "@distri/store/command/Refusal"
 import { equals } from "@distri/store/value/Compare"
 import type { Fields } from "@distri/store/value/Value"
-import { unshared } from "@distri/core/unstable/rpc/codec/unshared"
+import { unshared } from "@distri/core/rpc/codec/unshared"
 import * as Effect from "effect/Effect"
 import { memoize } from "effect/Function"
 import * as Record from "effect/Record"

@@ -5,7 +5,7 @@
  * after it has sent the request, which may have run. So an open connection is closed by a response.
  */
 import { Database } from "@distri/core/database/node/Database"
-import * as WriteHold from "@distri/core/unstable/database/node/writeHold"
+import * as WriteHold from "@distri/core/database/node/writeHold"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"

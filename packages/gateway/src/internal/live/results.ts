@@ -1,7 +1,7 @@
 /** Prepares the results of live queries for pages: once for each result, however many pages get it. */
 import { ServiceError } from "@distri/core/client/CallError"
 import * as LiveGroups from "@distri/core/client/LiveGroups"
-import { type Outcome, refusal } from "@distri/core/unstable/functions/protocol/LiveService"
+import { type Outcome, refusal } from "@distri/core/functions/protocol/LiveService"
 import { compiledJson } from "@distri/core/rpc/codec/compiledJson"
 import * as Parts from "@distri/core/rpc/codec/Parts"
 import { NotReady, RpcError, ServiceNotFound } from "@distri/core/rpc/RpcError"

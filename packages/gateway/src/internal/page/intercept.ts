@@ -1,7 +1,7 @@
 /** Gives each call of a page the claim of its user, and each mutation its position. */
 import type { CallSpec, RunCall } from "@distri/core/client/Interceptor"
 import { countdown } from "@distri/core/client/timeouts"
-import { LiveService } from "@distri/core/unstable/functions/protocol/LiveService"
+import { LiveService } from "@distri/core/functions/protocol/LiveService"
 import * as Position from "@distri/core/rpc/Position"
 import * as Service from "@distri/core/rpc/Service"
 import * as Effect from "effect/Effect"

@@ -1,6 +1,6 @@
 /** Serves `GET /live/NAME?payload=JSON` for a query: one event for each result. A GET, for `EventSource`. */
 import * as LiveGroups from "@distri/core/client/LiveGroups"
-import type { Outcome } from "@distri/core/unstable/functions/protocol/LiveService"
+import type { Outcome } from "@distri/core/functions/protocol/LiveService"
 import * as JsonCodec from "@distri/core/rpc/codec/JsonCodec"
 import * as Parts from "@distri/core/rpc/codec/Parts"
 import * as Service from "@distri/core/rpc/Service"

@@ -1,7 +1,7 @@
 /** Answers the `GET` route of a query that returns a `StoredFile` with its bytes (FI7; RFC 9110, 13 and 14). */
 import type { Client } from "@distri/core/client/Client"
 import { isStoredFile, type StoredFile } from "@distri/core/database/protocol/StoredFile"
-import type { FileHost } from "@distri/core/unstable/functions/FileHost"
+import type { FileHost } from "@distri/core/functions/FileHost"
 import { ReadFile } from "@distri/core/functions/files/ReadFile"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"

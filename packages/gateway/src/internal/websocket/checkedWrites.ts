@@ -5,7 +5,7 @@
 import type { CallOptions, Client } from "@distri/core/client/Client"
 import type * as Collection from "@distri/core/database/collection/Collection"
 import { previewServiceFor } from "@distri/core/database/node/DatabaseServicesV2"
-import { requestHashOf, withRequestHash } from "@distri/core/unstable/functions/node/Inspection"
+import { requestHashOf, withRequestHash } from "@distri/core/functions/node/Inspection"
 import {
   type Batch,
   type Operation,

@@ -13,7 +13,7 @@ import {
   streamSubscriptionsMax,
   type Subscribe,
   type Sync
-} from "@distri/core/unstable/functions/protocol/LiveService"
+} from "@distri/core/functions/protocol/LiveService"
 import { type Identity, PeerIdentity } from "@distri/core/rpc/Access"
 import { InvalidPayload } from "@distri/core/rpc/codec/JsonCodec"
 import { jsonText } from "@distri/core/rpc/codec/jsonText"

@@ -4,8 +4,8 @@
  * The async context tells a call's work from that of the handlers' layer. Effect restores that context whenever a
  * fiber resumes.
  */
-import { isAwaited } from "@distri/core/unstable/effectInternals"
-import type { AnyFiber } from "@distri/core/unstable/supervisor"
+import { isAwaited } from "@distri/core/effectInternals"
+import type { AnyFiber } from "@distri/core/supervisor"
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"

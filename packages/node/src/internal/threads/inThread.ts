@@ -4,8 +4,8 @@
  * The thread imports only the user's module, which brings Distri along. Its call of `Threads.layer` offers the
  * program, and `bootstrap` starts that once the module has been evaluated. So a bundle needs no file of Distri's.
  */
-import type { FromThread, Outcome, ToThread } from "@distri/core/unstable/threads/messages"
-import * as Runner from "@distri/core/unstable/threads/runner"
+import type { FromThread, Outcome, ToThread } from "@distri/core/threads/messages"
+import * as Runner from "@distri/core/threads/runner"
 import * as Context from "effect/Context"
 import type * as LogLevel from "effect/LogLevel"
 import * as References from "effect/References"

@@ -1,7 +1,7 @@
 /** Starts the workers of a pool, as processes or as threads, and watches their memory. */
-import type { ToThread } from "@distri/core/unstable/threads/messages"
-import { namesOf, type Program } from "@distri/core/unstable/threads/runner"
-import type { Listener, Spawn } from "@distri/core/unstable/threads/Thread"
+import type { ToThread } from "@distri/core/threads/messages"
+import { namesOf, type Program } from "@distri/core/threads/runner"
+import type { Listener, Spawn } from "@distri/core/threads/Thread"
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import * as References from "effect/References"

@@ -5,7 +5,7 @@
  * They may use only their parameters and globals. They must not name an inner function or use `await`, for which
  * bundlers add helpers. Methods are safe.
  */
-import type { FromThread, ToThread } from "@distri/core/unstable/threads/messages"
+import type { FromThread, ToThread } from "@distri/core/threads/messages"
 import type { MessagePort, ResourceLimits, Worker } from "node:worker_threads"
 import type { ThreadData, ThreadSettings } from "./inThread.ts"
 

@@ -4,7 +4,7 @@
  * It runs none of the handlers' code, so it notices that the node has died even while a handler loops or is in native
  * code (TH16). It is passed as source text, so the restrictions of `startThread.ts` apply.
  */
-import type { ToThread } from "@distri/core/unstable/threads/messages"
+import type { ToThread } from "@distri/core/threads/messages"
 import { collectGarbage, post, type Report, startThread, type ThreadPlan } from "./startThread.ts"
 
 /** Each is answered by `Resident`. */

@@ -5,7 +5,7 @@
  *   node <── IPC ──> supervisor.ts <── port ──> inThread.ts, with the handlers
  * ```
  */
-import type { Listener } from "@distri/core/unstable/threads/Thread"
+import type { Listener } from "@distri/core/threads/Thread"
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import * as Result from "effect/Result"

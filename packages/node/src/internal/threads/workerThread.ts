@@ -1,6 +1,6 @@
 /** Runs a worker on a thread of the node's own process. A call costs less there, but only JavaScript can be stopped. */
-import type { FromThread, ToThread } from "@distri/core/unstable/threads/messages"
-import type { Listener } from "@distri/core/unstable/threads/Thread"
+import type { FromThread, ToThread } from "@distri/core/threads/messages"
+import type { Listener } from "@distri/core/threads/Thread"
 import * as Effect from "effect/Effect"
 import type { Worker } from "node:worker_threads"
 import type { Gauge } from "./memoryLimit.ts"

@@ -1,5 +1,5 @@
 /** Decides which mixes of tenants in a run are leaks: not what the caller may read, nor what the program publishes. */
-import type { Caller } from "@distri/core/unstable/functions/node/Inspection"
+import type { Caller } from "@distri/core/functions/node/Inspection"
 import type { State } from "@distri/store/state/State"
 import * as Effect from "effect/Effect"
 import { privateFlagOf } from "../flags.ts"

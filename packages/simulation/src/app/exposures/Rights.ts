@@ -4,7 +4,7 @@ import {
   type Caller,
   restrictionAt,
   type Restriction
-} from "@distri/core/unstable/functions/node/Inspection"
+} from "@distri/core/functions/node/Inspection"
 import type { State } from "@distri/store/state/State"
 import * as Effect from "effect/Effect"
 import { find, type Links, type Located } from "./documents.ts"

@@ -7,7 +7,7 @@
 import type * as Collection from "@distri/core/database/collection/Collection"
 import type { FunctionHost } from "@distri/core/database/node/FunctionHost"
 import { DbWrite } from "@distri/core/functions/DbWrite"
-import type { Intermediary } from "@distri/core/unstable/functions/node/Inspection"
+import type { Intermediary } from "@distri/core/functions/node/Inspection"
 import { Acting, type Actor, CurrentPlace } from "@distri/core/rpc/Actor"
 import * as Service from "@distri/core/rpc/Service"
 import type { State } from "@distri/store/state/State"

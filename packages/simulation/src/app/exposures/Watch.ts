@@ -1,6 +1,6 @@
 /** Watches one run for calls that reach past the rules of their caller, and notes whom the rules let in. */
 import type { FunctionHost } from "@distri/core/database/node/FunctionHost"
-import type { Caller } from "@distri/core/unstable/functions/node/Inspection"
+import type { Caller } from "@distri/core/functions/node/Inspection"
 import * as Service from "@distri/core/rpc/Service"
 import type { State } from "@distri/store/state/State"
 import * as Effect from "effect/Effect"

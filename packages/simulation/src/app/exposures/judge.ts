@@ -1,6 +1,6 @@
 /** Compares what a traced call has read and written with the rules of its caller (SIM56, SIM57). */
 import { idPattern } from "@distri/core/database/protocol/StoredFile"
-import { definitionOf } from "@distri/core/unstable/functions/protocol/PresenceService"
+import { definitionOf } from "@distri/core/functions/protocol/PresenceService"
 import type { State } from "@distri/store/state/State"
 import { equals } from "@distri/store/value/Compare"
 import type { Document } from "@distri/store/value/Value"

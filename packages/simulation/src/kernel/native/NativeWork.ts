@@ -8,7 +8,7 @@
  * Results arrive in an order that the seed does not determine. So whatever they wake is held, and then released in
  * the order in which it began to wait (SIM74). `threadCode.ts` finds the work and the wakeups.
  */
-import type { InProcessThread } from "@distri/core/unstable/threads/InProcessThread"
+import type { InProcessThread } from "@distri/core/threads/InProcessThread"
 import timers from "node:timers"
 import type { SimKernel } from "../SimKernel.ts"
 import { mockAdvice } from "./advice.ts"

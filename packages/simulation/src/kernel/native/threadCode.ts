@@ -9,7 +9,7 @@
  * - A module is loaded by the first run only, so loading must leave no trace. It runs with the real platform, and
  *   counts as one piece of work even if the module is cached.
  */
-import { InProcessThread, threadObserver } from "@distri/core/unstable/threads/InProcessThread"
+import { InProcessThread, threadObserver } from "@distri/core/threads/InProcessThread"
 import * as Fiber from "effect/Fiber"
 import asyncHooks from "node:async_hooks"
 import { active, type AnyFunction, replace, type Replacement } from "../platform/replace.ts"

@@ -3,7 +3,7 @@
  * of its own, so one that pauses does not hold up the next.
  */
 import * as Effect from "effect/Effect"
-import { SerialEntry } from "@distri/store/unstable/apply/SerialEntry"
+import { SerialEntry } from "@distri/store/apply/SerialEntry"
 import { checkMetadata } from "@distri/store/command/validate"
 import { next } from "@distri/store/value/LogIndex"
 import type { ExternalSlot, SerialOrder } from "../../../log/ExternalDocuments.ts"

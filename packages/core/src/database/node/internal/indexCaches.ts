@@ -2,7 +2,7 @@
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import type { State } from "@distri/store/state/State"
-import { encode, IndexCache, indexesOf } from "@distri/store/unstable/snapshot/IndexCache"
+import { encode, IndexCache, indexesOf } from "@distri/store/snapshot/IndexCache"
 import type { ReplicatedLog } from "../../../log/ReplicatedLog.ts"
 import type { Pacer } from "../../caller/internal/pacer.ts"
 

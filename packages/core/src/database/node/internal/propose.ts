@@ -21,7 +21,7 @@ import type { Result as StoreResult, Written } from "@distri/store/command/Resul
 import { transientRefusals } from "@distri/store/command/retries"
 import { keyName } from "@distri/store/state/resultFingerprints"
 import type { State } from "@distri/store/state/State"
-import * as Hold from "@distri/store/unstable/apply/hold"
+import * as Hold from "@distri/store/apply/hold"
 import type { LogIndex } from "@distri/store/value/LogIndex"
 import * as Work from "@distri/store/Work"
 import type { ExternalDocuments } from "../../../log/ExternalDocuments.ts"

@@ -15,7 +15,7 @@
 import * as Effect from "effect/Effect"
 import { type Applied, applyInSteps, type Entry } from "@distri/store/apply/apply"
 import type { Draft } from "@distri/store/apply/Draft"
-import { SerialEntry, type Writes } from "@distri/store/unstable/apply/SerialEntry"
+import { SerialEntry, type Writes } from "@distri/store/apply/SerialEntry"
 import type { Command, Mutation } from "@distri/store/command/Command"
 import * as CommandCodec from "@distri/store/command/CommandCodec"
 import { isCommonBatch } from "@distri/store/command/commonBatch"

@@ -1,5 +1,5 @@
 /** Counts and limits the memory in which the store caches packed vectors, for the whole process (VE12). */
-import { setAllocator } from "@distri/store/unstable/vector/blocks"
+import { setAllocator } from "@distri/store/vector/blocks"
 
 let usedBytes = 0
 /** Only the garbage collector knows when no state has a block any more. */
