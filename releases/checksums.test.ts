@@ -1,38 +1,34 @@
-/** Records never change. Only their README pages may be corrected. */
+/** The data of a release never changes. Only its README may be corrected. */
 import { hash } from "node:crypto"
 import { readdirSync, readFileSync } from "node:fs"
-import { join, relative, sep } from "node:path"
+import { join } from "node:path"
 import { assert, it } from "vitest"
 
-/** Add the lines of a new record, and never edit a line. */
+/** Add the line of a new release, and never edit a line. */
 const checksums = {
-  "0.0.0-998e452": "c0780658e3af8dd5",
-  "0.0.0-fe3841e2": "5fa34ec9a7857c82",
-  "0.1.0": "1a21e7665640abad",
-  "0.1.0-supplement": "d6df8880cd934b11",
-  "0.2.0": "95de880dc2bf5681",
-  "0.3.0": "28e1bd56bf526701",
-  "0.4.0": "556fa9a64383897f",
-  "0.5.0": "8d89c39ca0b4530b"
+  "0.0.0-998e452": "84d7a5dbd46f7b00",
+  "0.0.0-fe3841e2": "a5b47901c8e0caff",
+  "0.1.0": "fbcaf46e10b10254",
+  "0.2.0": "78da9e284097d07d",
+  "0.3.0": "698a83178f64fac9",
+  "0.4.0": "c378e395175107a7",
+  "0.5.0": "55533ee325cb35a7"
 }
 
-const checksumOfFile = (file: string) => hash("sha256", readFileSync(file))
+const data = join(import.meta.dirname, "data")
+
+const namesIn = (folder: string) =>
+  readdirSync(folder).filter((name) => !["README.md", ".DS_Store"].includes(name))
 
 /** Covers the names and the contents of the files. */
-const checksumOfFolder = (folder: string) => {
-  const lines = readdirSync(folder, { recursive: true, withFileTypes: true })
-    .filter((entry) => entry.isFile() && !["README.md", ".DS_Store"].includes(entry.name))
-    .map(({ name, parentPath }) => join(parentPath, name))
-    .map((file) => `${relative(folder, file).replaceAll(sep, "/")} ${checksumOfFile(file)}`)
-  return hash("sha256", lines.toSorted().join("\n"))
+const checksumOf = (release: string) => {
+  const lines = namesIn(join(data, release)).map(
+    (name) => `${name} ${hash("sha256", readFileSync(join(data, release, name)))}`
+  )
+  return hash("sha256", lines.toSorted().join("\n")).slice(0, 16)
 }
 
-it("no record has changed", () => {
-  const actual = readdirSync(import.meta.dirname)
-    .filter((name) => /^\d/.test(name) && !name.endsWith(".test.ts"))
-    .map((name) => {
-      const checksumOf = name.endsWith(".txt") ? checksumOfFile : checksumOfFolder
-      return [name, checksumOf(join(import.meta.dirname, name)).slice(0, 16)]
-    })
+it("the data of no release has changed", () => {
+  const actual = namesIn(data).map((release) => [release, checksumOf(release)])
   assert.deepStrictEqual(Object.fromEntries(actual), checksums)
 })

@@ -19,7 +19,7 @@ import { simulated } from "../../harness/simulated.ts"
 import { DiskImage } from "../../simulation/src/disk/DiskImage.ts"
 import * as SimDisk from "../../simulation/src/disk/SimDisk.ts"
 
-const release = path.join(import.meta.dirname, "../../../releases/0.0.0-998e452/format")
+const release = path.join(import.meta.dirname, "../../../releases/data/0.0.0-998e452")
 /** Those nodes had no names, so their addresses served as names. */
 const old = [17464, 17465, 17466]
 const at = (port: number) => `127.0.0.1:${port}`
