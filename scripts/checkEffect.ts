@@ -2,7 +2,7 @@
  * Runs the whole suite with another release of Effect, in a copy of the last commit.
  *
  *   pnpm check effect             the newest release
- *   pnpm check effect 4.1.0       the oldest one that package.json allows
+ *   pnpm check effect 4.2.1       the oldest one that package.json allows
  *
  * Exits with the suite's status. Needs the npm registry, so it is not part of the tests.
  */

@@ -1,4 +1,4 @@
-/** The checks of `pnpm check`. Those that a released manual names also keep a script `check-NAME`. */
+/** The checks of `pnpm check`. */
 
 /** `command` has the arguments for Node.js, from the root of the repository. */
 type Check = readonly [summary: string, command: string]

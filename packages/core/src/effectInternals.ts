@@ -55,9 +55,6 @@ export const toBinaryCodec: ToCodec = (schema) =>
 /** The key of `RpcClient.CurrentHeaders`. Importing that module would add Effect's RPC client to a page. */
 export const currentHeadersKey = "effect/rpc/RpcClient/CurrentHeaders"
 
-/** The key of `Rpc.TracingEnabled`, which Effect 4.1.0 lacks. */
-export const tracingEnabledKey = "effect/rpc/Rpc/TracingEnabled"
-
 /** `RpcMiddleware.layerClient` provides a function under the key of its middleware, with this suffix. */
 export const clientSuffix = "/Client"
 
@@ -71,7 +68,7 @@ export const replaceLoggers = <Logger>(
   for (const logger of next) loggers.add(logger)
 }
 
-type AnyFiber = Fiber.Fiber<unknown, unknown>
+export type AnyFiber = Fiber.Fiber<unknown, unknown>
 
 /** Without these, less time is charged and fewer mistakes are found, but no correct program fails. */
 interface FiberInternals {

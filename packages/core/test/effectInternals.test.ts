@@ -1,7 +1,7 @@
 import { assert, it } from "@effect/vitest"
-import { Context, Effect, Latch, Layer, Schema, SchemaAST, Version } from "effect"
+import { Effect, Latch, Layer, Schema, SchemaAST, Version } from "effect"
 import * as SchemaBinary from "effect/encoding/SchemaBinary"
-import { Rpc, RpcClient, RpcMiddleware } from "effect/rpc"
+import { RpcClient, RpcMiddleware } from "effect/rpc"
 import { readFileSync } from "node:fs"
 import { platformUsesOf } from "../../harness/platformUses.ts"
 import { probes } from "../src/cloud/internal/effectProbes.ts"
@@ -85,8 +85,6 @@ it("a fiber shows its children, its frames and its resumptions", () => {
 it("the other internals that no probe covers are unchanged", () => {
   assert.isFunction(Reflect.get(SchemaBinary, "toCodecDirect"))
   assert.isTrue(Internals.isDateText(SchemaAST.toEncoded(Schema.DateFromString.ast)))
-  const tracing: unknown = Reflect.get(Rpc, "TracingEnabled")
-  if (Context.isKey(tracing)) assert.equal(tracing.key, Internals.tracingEnabledKey)
 
   class Signed extends RpcMiddleware.Service<Signed>()("Signed") {}
   const layer = RpcMiddleware.layerClient(Signed, ({ next, request }) => next(request))

@@ -221,8 +221,8 @@ test("[OP3] Rpc.TracingEnabled selects the sides that make a span", function* ()
       return new Tracer.NativeSpan(options)
     }
   })
-  const services = ["both", "client", "server", "none"].map((sides) =>
-    Service.make(sides).annotate(Context.Service<string>("effect/rpc/Rpc/TracingEnabled"), sides)
+  const services = (["both", "client", "server", "none"] as const).map((sides) =>
+    Service.make(sides).annotate(Rpc.TracingEnabled, sides)
   )
   const handlers = Object.fromEntries(services.map(({ _tag }) => [_tag, () => Effect.void]))
   yield* Effect.gen(function* () {

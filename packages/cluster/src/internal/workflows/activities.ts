@@ -1,5 +1,4 @@
 /** Runs the activities of a replay. An activity is one write, after it has run and before the body goes on. */
-import { Supervisor } from "@distri/core/supervisor"
 import type { SingleOperation } from "@distri/store/command/Command"
 import * as Cause from "effect/Cause"
 import * as Clock from "effect/Clock"
@@ -10,6 +9,7 @@ import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import { MaxOpsBeforeYield } from "effect/Scheduler"
 import type * as Schema from "effect/Schema"
+import { Supervisor } from "effect/Supervisor"
 import type { Mutable } from "effect/Types"
 import type * as Activity from "effect/workflow/Activity"
 import * as Workflow from "effect/workflow/Workflow"

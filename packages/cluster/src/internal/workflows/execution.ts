@@ -7,7 +7,6 @@
  * ```
  */
 import * as Tracing from "@distri/core/rpc/Tracing"
-import { Supervisor } from "@distri/core/supervisor"
 import * as Cause from "effect/Cause"
 import { Abandon } from "effect/cluster/ClusterSchema"
 import * as Context from "effect/Context"
@@ -17,6 +16,7 @@ import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import { MaxOpsBeforeYield } from "effect/Scheduler"
 import * as Scope from "effect/Scope"
+import { Supervisor } from "effect/Supervisor"
 import * as Tracer from "effect/Tracer"
 import * as Workflow from "effect/workflow/Workflow"
 import { WorkflowInstance } from "effect/workflow/WorkflowEngine"

@@ -6,10 +6,11 @@
  * A supervisor recognizes the branches of a race: they start without a parent, and the fiber that has started them
  * then blocks on their `Set`. A root fiber has only the first trait, and a branch of `Effect.all` only the second.
  */
-import { type AnyFiber, combine, type Supervisor } from "@distri/core/supervisor"
+import type { AnyFiber } from "@distri/core/effectInternals"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
+import { combine, type Supervisor } from "effect/Supervisor"
 import { WorkflowInstance } from "effect/workflow/WorkflowEngine"
 import { jobPrefix, racePrefix, retryPrefix, sleepPrefix } from "../storage/effectInternals.ts"
 import { shorten } from "../storage/envelopes.ts"

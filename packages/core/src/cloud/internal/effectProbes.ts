@@ -1,7 +1,7 @@
 /**
  * Tries the members of `effectInternals.ts` on which safety depends, with values from Effect's public API (OP4).
  *
- * A failed probe stops the node at startup, so each probe here must also pass on Effect 4.1.0.
+ * A failed probe stops the node at startup, so each probe here must pass on every version of the peer range.
  * Probes must not use timers, promises or random numbers, because only the first simulation in a process runs them.
  */
 import * as Cache from "effect/Cache"
@@ -67,14 +67,9 @@ const rebuildsContainers = () => {
   return decoded !== given && Object.entries(given).every(([name, part]) => decoded[name] !== part)
 }
 
-const readsLayouts = () => {
-  // Effect 4.1.0 has no integers of fixed width.
-  const int32: Schema.Top | undefined = Reflect.get(SchemaBinary, "int32")
-  return (
-    Internals.fieldIdOf(Schema.String.pipe(SchemaBinary.fieldId(7)).ast) === 7 &&
-    (int32 === undefined || Internals.isFixedWidth(int32.ast) === true)
-  )
-}
+const readsLayouts = () =>
+  Internals.fieldIdOf(Schema.String.pipe(SchemaBinary.fieldId(7)).ast) === 7 &&
+  Internals.isFixedWidth(SchemaBinary.int32.ast) === true
 
 const defaultLoggers = () => Context.get(Context.empty(), Logger.CurrentLoggers)
 

@@ -6,15 +6,13 @@
  * the `onExit` that stores its result, or it has another context than its parent. Such a fiber is not plain, and
  * neither are its descendants.
  *
- * A fiber that the supervisor has not seen is not plain. Before Effect 4.2.1, no fiber is plain: 4.1 has no
- * supervisors, and the `Cache` of 4.2.0 starts its fiber exactly as `forkDetach` does.
+ * A fiber that the supervisor has not seen is not plain.
  */
 import * as Context from "effect/Context"
 import { constVoid } from "effect/Function"
 import * as Fiber from "effect/Fiber"
-import * as Version from "effect/Version"
-import { beforeFirstStep, childrenOf, isOnExit } from "../../effectInternals.ts"
-import { type AnyFiber, combine, Supervisor } from "../../supervisor.ts"
+import { combine, Supervisor } from "effect/Supervisor"
+import { type AnyFiber, beforeFirstStep, childrenOf, isOnExit } from "../../effectInternals.ts"
 import { DbRead } from "../DbRead.ts"
 
 /** Maps each plain fork to the main fiber of its run. */
@@ -32,7 +30,6 @@ export const trackForks = <R>(
   context: Context.Context<R>,
   outer: Context.Context<never> = context
 ): Context.Context<R> => {
-  if (Version.getCurrentVersion() === "4.2.0") return context
   const other = Context.get(outer, Supervisor)
   return Context.add(context, Supervisor, other === undefined ? tracker : combine(tracker, other))
 }

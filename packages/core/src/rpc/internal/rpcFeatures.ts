@@ -9,7 +9,7 @@ import * as Schema from "effect/Schema"
 import * as Parts from "../codec/Parts.ts"
 import type { Any } from "../Service.ts"
 import { defaultBytesCodec, defectAdvice, OptionsAnnotation, optionsOf } from "./serviceOptions.ts"
-import { clientSuffix, tracingEnabledKey } from "../../effectInternals.ts"
+import { clientSuffix } from "../../effectInternals.ts"
 
 /** The methods by which Effect derives an `Rpc` from another, and whether each changes the name or a schema. */
 const redefines = {
@@ -138,10 +138,8 @@ const defaultParsing: Record<string, unknown> = {
   concurrency: 1
 }
 
-const TracingEnabled = Context.Service<string>(tracingEnabledKey)
-
 /** Whether a call of `service` gets a span on this side. */
 export const isTraced = ({ annotations }: Any, side: "client" | "server"): boolean => {
-  const sides = Context.getOrUndefined(annotations, TracingEnabled) ?? "both"
+  const sides = Context.get(annotations, Rpc.TracingEnabled)
   return sides === "both" || sides === side
 }

@@ -9,7 +9,7 @@
  * A write passes many turns of the event loop, so their length counts as much as the order of the queue. Long tasks and
  * heavy parties together get `bulkMs` of a turn.
  *
- * **Gotcha**: Effect 4.1 has no hook for the moments at which a fiber goes on and stops. `follow` wraps a method that
+ * **Gotcha**: Effect has no hook for all the moments at which a fiber goes on and stops. `follow` wraps a method that
  * `Fiber` does not declare. Should Effect drop it, a handler's time after a wait is counted only from its next read on.
  */
 import * as Clock from "effect/Clock"

@@ -4,8 +4,7 @@
  * The async context tells a call's work from that of the handlers' layer. Effect restores that context whenever a
  * fiber resumes.
  */
-import { isAwaited } from "@distri/core/effectInternals"
-import type { AnyFiber } from "@distri/core/supervisor"
+import { type AnyFiber, isAwaited } from "@distri/core/effectInternals"
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -68,7 +67,7 @@ export class CallWork {
 
 export const currentCall = new AsyncLocalStorage<CallWork>()
 
-/** A scheduler sees every fiber on each version of Effect. A `Supervisor` requires 4.2.0. */
+/** A scheduler sees every fiber, even if a handler provides a `Supervisor` of its own. */
 class FiberTracker extends MixedScheduler {
   #lastId = -1
 

@@ -6,7 +6,7 @@ import * as Scope from "effect/Scope"
 import { PostgresError } from "../../PostgresOptions.ts"
 import * as Connection from "./connection.ts"
 import * as Copies from "./copies.ts"
-import { explain, Failure, noAnswer, refused } from "./failure.ts"
+import { explain, Failure, noAnswer } from "./failure.ts"
 import * as Migrator from "./migrator.ts"
 import type { Config } from "./options.ts"
 import * as Schema from "./schema.ts"
@@ -30,9 +30,6 @@ export const within =
 
 const checkTimeoutMs = 10_000
 
-const driverTooOld =
-  'the driver is too old; run "npm install effect@^4.2.1 @effect/platform-node@^4.2.1 @effect/sql-pg@^4.2.1"'
-
 export const make = (config: Config) => {
   const open = new Set<Checked>()
   const warned = new Set<string>()
@@ -44,8 +41,6 @@ export const make = (config: Config) => {
   const connectTo = Effect.fnUntraced(function* (host: Host) {
     const connection = yield* Connection.open(config, host)
     const { driver, socket } = connection
-    // The package `distri` accepts an older driver, which a program may use for its own tables.
-    if (typeof driver.batch !== "function") return yield* refused(driverTooOld)
     const settings = yield* within(checkTimeoutMs)(Settings.check(connection, config))
     // A pooler makes up the process id that it tells a client.
     const isPooled = config.pooled ?? settings.pid !== driver.processId
