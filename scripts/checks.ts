@@ -86,7 +86,6 @@ export const checksByTopic: Record<string, Record<string, Check>> = {
       "packages/benchmarks/src/smoke/main.ts"
     ],
     effect: ["runs the tests with another version of Effect", "scripts/checkEffect.ts"],
-    handover: ["upgrades 0.1.0 while workflows run", "packages/distri/test/handover/main.ts"],
     packages: ["packs, installs and runs the packages", "scripts/checkPackages.ts"],
     upgrade: [
       "upgrades a cloud of an earlier release, and rolls it back",

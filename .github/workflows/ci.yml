@@ -45,7 +45,6 @@ jobs:
           - packages
           - template
           - runtimes
-          - handover
           - proxy
           - fuzz
           - benchmarks

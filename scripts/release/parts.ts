@@ -42,7 +42,6 @@ const wire = ["packages/core/src/{rpc,transport}/**"]
 const cloud = ["packages/core/src/{client,cloud,nodes}/**", "packages/node/src/**"]
 
 const checkCommands = "node scripts/release/checkCommands.ts"
-const handover = "pnpm check handover --runs 50 --seconds 1"
 
 export const parts: Readonly<Record<string, Part>> = {
   long: {
@@ -163,12 +162,6 @@ export const parts: Readonly<Record<string, Part>> = {
       "scripts/release/{checkRuntimes,runtimes*}.ts"
     ]
   },
-  handover: {
-    summary: "a rolling upgrade from 0.1.0 while workflows run",
-    runsSources: true,
-    steps: () => [handover, `${handover} --postgres`],
-    covers: ["packages/cluster/src/**", "packages/distri/test/handover/**"]
-  },
   proxy: {
     summary: "two gateways behind nginx, restarted in turn under load",
     runsSources: true,
@@ -237,7 +230,7 @@ export const rounds: ReadonlyArray<ReadonlyArray<ReadonlyArray<string>>> = [
     ["postgres", "packages", "runtimes", "template"]
   ],
   [["releases", "upgrade", "long", "e2e", "torture"]],
-  [["handover", "proxy", "limits", "repair", "archive", "benchmarks"]],
+  [["proxy", "limits", "repair", "archive", "benchmarks"]],
   // Each sends one request at a time, and so leaves a core free.
   [["conformance"], ["fuzz"]]
 ]

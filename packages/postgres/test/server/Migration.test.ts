@@ -1,4 +1,4 @@
-/** The migration of format 1, and what operators do with the tables. `pnpm check handover` has real nodes of 0.1.0. */
+/** The migration of format 1, and what operators do with the tables. */
 import { assert } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
