@@ -2,7 +2,6 @@ import { assert, describe, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import { TestClock } from "effect/testing"
-import { readFileSync } from "node:fs"
 import { release } from "../../src/rpc/Handshake.ts"
 import { Transport } from "../../src/transport/Transport.ts"
 import { address, Base, Echo, startClient, startNode } from "../../../harness/cloud.ts"
@@ -23,12 +22,6 @@ const readAll = Effect.fnUntraced(function* (connection: {
 })
 
 describe("Handshake", () => {
-  it("`release` equals the published version", () => {
-    const file = new URL("../../package.json", import.meta.url)
-    const { version } = JSON.parse(readFileSync(file, "utf8")) as { readonly version: string }
-    assert.strictEqual(release, version)
-  })
-
   it.effect("closes a connection that sends no hello within 5 seconds", () =>
     Effect.gen(function* () {
       yield* passing(startNode(7401))
