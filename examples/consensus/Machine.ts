@@ -5,9 +5,9 @@
  */
 import {
   type Batch,
+  bootstrapState,
   defaults,
   type Event,
-  founding,
   hasOutput,
   make,
   type Message,
@@ -33,7 +33,7 @@ export class Machine {
     send: (message: Message) => void,
     random: () => number
   ) {
-    this.#raft = make({ ...defaults, id }, founding(withVoters(ids)))
+    this.#raft = make({ ...defaults, id }, bootstrapState(withVoters(ids)))
     this.#send = send
     this.#env = { random }
   }

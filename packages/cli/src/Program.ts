@@ -160,11 +160,3 @@ const usageErrorPresenter = (args: ReadonlyArray<string>) =>
       )
     }
   })
-
-/** @deprecated Use `failCommand`. */
-export const unusable = failCommand
-
-/** @deprecated Use `UserError`. */
-export const Unusable = UserError
-/** @deprecated Use `UserError`. */
-export type Unusable = UserError

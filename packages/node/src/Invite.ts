@@ -117,6 +117,3 @@ export const read = (line: string): Invite | undefined =>
   )
 
 const decodeBase64Url = (part: string) => Buffer.from(part, "base64url")
-
-/** @deprecated Use `extract`. */
-export const lineIn = extract

@@ -269,6 +269,3 @@ const keysOf = ({ cloud, exchange, name, signing }: PeerFile.PeerFile) => ({
   signing: Redacted.make(signing),
   exchange: Redacted.make(exchange)
 })
-
-/** @deprecated Use `PeerLocation`. */
-export type Home = PeerLocation

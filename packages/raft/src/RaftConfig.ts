@@ -60,23 +60,6 @@ export interface RaftConfig {
    * against etcd-io/raft; not safe in production. Default false.
    */
   readonly commitBeforePersist: boolean
-  /** @deprecated A value that switches a bug on is refused. */
-  readonly injectedBugs?: InjectedBugs
-  /** @deprecated Like `injectedBugs`. */
-  readonly breaks?: InjectedBugs
-}
-
-/** The type of the deprecated options that switched bugs on. */
-export type InjectedBugs = Readonly<Record<string, boolean | undefined>>
-
-/** Throws if `options` asks for a bug: a program that relies on one must not run without it. */
-export const refuseInjectedBugs = (options: {
-  readonly injectedBugs?: InjectedBugs | undefined
-  readonly breaks?: InjectedBugs | undefined
-}): void => {
-  for (const [name, isOn] of Object.entries({ ...options.breaks, ...options.injectedBugs }))
-    if (isOn === true)
-      throw new TypeError(`${name} cannot be injected: Distri has no switches for bugs; remove it`)
 }
 
 /**
@@ -102,7 +85,6 @@ export const defaults: Omit<RaftConfig, "id"> = {
 
 /** The calling code validates user input, so an invalid value here is a bug in that code. */
 export const checkConfig = (config: RaftConfig): void => {
-  refuseInjectedBugs(config)
   invariant(config.id !== "", "RA15: a node has an id")
   invariant(config.heartbeatTicks >= 1, "RA15: a heartbeat takes at least one tick")
   invariant(

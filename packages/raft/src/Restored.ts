@@ -49,6 +49,3 @@ export const joining: Restored = {
 function snapshotAt(index: 0 | 1, configuration: Configuration): SnapshotMeta {
   return { index, term: index, time: 0, configuration, reference: "", bytes: 0, digest: "" }
 }
-
-/** @deprecated Use `bootstrapState`. */
-export const founding = bootstrapState

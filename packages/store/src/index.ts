@@ -33,15 +33,3 @@ export { ChangeRing } from "./watch/ChangeRing.ts"
 export * as WatchPosition from "./watch/WatchPosition.ts"
 export * as Token from "./watch/Token.ts"
 export * as WatchFilter from "./watch/WatchFilter.ts"
-
-/** @deprecated Use `Validate`. */
-export * as Checked from "./command/validate.ts"
-
-/** @deprecated Use `WatchPosition`. */
-export * as Place from "./watch/WatchPosition.ts"
-
-/** @deprecated Use `WatchFilter`. */
-export * as Watched from "./watch/WatchFilter.ts"
-
-/** @deprecated Use `findStoredResult`. */
-export { findStoredResult as recall } from "./apply/deduplication.ts"

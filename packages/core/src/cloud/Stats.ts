@@ -218,6 +218,3 @@ const describeFaultTolerance = (survives: number): string =>
     : survives === 0
       ? "none of them may be lost"
       : `${survives} of them may be lost`
-
-/** @deprecated Use `usesExternalEngine`. */
-export const hasEngine = usesExternalEngine

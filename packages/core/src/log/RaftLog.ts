@@ -23,7 +23,7 @@
 import type { IncarnationId } from "@distri/raft/IncarnationId"
 import { isOnlyVoter } from "@distri/raft/membership/Configuration"
 import type { Snap } from "@distri/raft/Message"
-import { type RaftConfig, refuseInjectedBugs } from "@distri/raft/RaftConfig"
+import type { RaftConfig } from "@distri/raft/RaftConfig"
 import type { Restored } from "@distri/raft/Restored"
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
@@ -127,7 +127,6 @@ const mebibyte = 1024 * 1024
 const heartbeatTicks = 3
 
 const make = Effect.fnUntraced(function* (options: Options) {
-  refuseInjectedBugs(options.raft ?? {})
   const { cluster, node, voter } = options
   const storage = yield* LogStorage
   if (voter === false) yield* refuseMemberFolder(storage)

@@ -105,6 +105,3 @@ export const nodeEntry = (node: string): string => `node/${node}`
 /** The error message for a denied caller. @category getters */
 export const denialMessage = (name: string): string =>
   `this cloud refuses ${name}, until it is allowed again: distri allow ${name}`
-
-/** @deprecated Use `nodeEntry`. */
-export const nodeName = nodeEntry

@@ -237,8 +237,3 @@ export const RpcError = Schema.Union([
  * @since 0.1.0
  */
 export type RpcError = typeof RpcError.Type
-
-/** @deprecated Use `RpcError`. */
-export const Refusal = RpcError
-/** @deprecated Use `RpcError`. */
-export type Refusal = RpcError

@@ -263,13 +263,4 @@ export class UpdateInfo extends Schema.Class<UpdateInfo>("UpdateInfo")(Fields) {
     const { collections: _, digest: __, ...rest }: typeof Fields.Type = info
     return new UpdateInfo({ ...rest, services }, { disableChecks: true })
   }
-
-  /** @deprecated Use `truncated`. */
-  static readonly fitting = this.truncated
-  /** @deprecated Use `contentKey`. */
-  static readonly substance = this.contentKey
-  /** @deprecated Use `routingKey`. */
-  static readonly standing = this.routingKey
-  /** @deprecated Use `redacted`. */
-  static readonly forStrangers = this.redacted
 }

@@ -98,8 +98,7 @@ test("[OP1] a node and a client with a misspelt option do not start", function* 
     [{ maxBytes: 1 }, "databaseLimits: { maxBytes }"],
     [{ databaseLimits: { documentsMax: 1 } }, `"maxDocuments"?`],
     [{ limits: { queueMax: "many" } }, "must be a number"],
-    [{ log: { membership: { voterMax: 3 } } }, `"votersMax"?`],
-    [{ log: { raft: { injectedBugs: { voteTwice: true } } } }, "no switches for bugs"]
+    [{ log: { membership: { voterMax: 3 } } }, `"votersMax"?`]
   ]
   for (const [options, cure] of cases) assert.include(yield* messageOf(start(options)), cure)
   const client = Client.layer({ seeds: ["127.0.0.1:7401"], clustre: "shop" } as never)

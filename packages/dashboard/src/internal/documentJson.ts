@@ -1,7 +1,7 @@
 /** Documents and filters as the page writes them: JSON, with a date as `{"$date":"2026-01-31T12:00:00.000Z"}`. */
 import { jsonOf } from "@distri/core/rpc/codec/JsonCodec"
 import { parseDate } from "@distri/gateway/Http"
-import { isFields } from "@distri/store/value/Compare"
+import { isObject } from "@distri/store/value/Compare"
 import { fromJson, toJson } from "@distri/store/value/Json"
 import type { Value } from "@distri/store/value/Value"
 import * as Effect from "effect/Effect"
@@ -21,5 +21,5 @@ export const parseObject = Effect.fnUntraced(function* (text: string) {
   )
   const parsed = fromJson(yield* jsonOf(withMillis))
   if (parsed._tag !== "Value") return yield* Effect.fail(parsed.issue)
-  return isFields(parsed.value) ? parsed.value : yield* Effect.fail("it is not an object")
+  return isObject(parsed.value) ? parsed.value : yield* Effect.fail("it is not an object")
 })

@@ -215,15 +215,6 @@ describe("proposals that are refused", () => {
 })
 
 describe("bugs of the shell stop the node", () => {
-  it.each(["injectedBugs", "breaks"])("the option %s, if it switches a bug on", (option) => {
-    for (const bugs of [undefined, {}, { voteTwice: false }])
-      established("a", empty, { [option]: bugs })
-    assert.throws(
-      () => established("a", empty, { [option]: { voteTwice: true } }),
-      "voteTwice cannot be injected"
-    )
-  })
-
   it("[RA15] an entry above the limit", () => {
     const node = established("a", empty, { entryMaxBytes: 10 })
     node.propose("x".repeat(10))

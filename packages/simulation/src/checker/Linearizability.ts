@@ -18,7 +18,7 @@ import type { Operation } from "./Operation.ts"
 import type { LinearizationStep, Report } from "./Report.ts"
 import { isIndeterminate, Search } from "./Search.ts"
 
-export { describe, type LinearizationStep, type Placed, type Report } from "./Report.ts"
+export { describe, type LinearizationStep, type Report } from "./Report.ts"
 
 /**
  * @category configuration

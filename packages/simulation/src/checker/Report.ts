@@ -126,6 +126,3 @@ const formatValue = (value: unknown): string => {
     return String(value)
   }
 }
-
-/** @deprecated Use `LinearizationStep`. */
-export type Placed<State, Input, Output> = LinearizationStep<State, Input, Output>

@@ -227,6 +227,3 @@ export class Search<State, Input, Output> {
     this.commonPrefixLength = end
   }
 }
-
-/** @deprecated Use `isIndeterminate`. */
-export const isOptional = isIndeterminate

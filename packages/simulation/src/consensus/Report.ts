@@ -1,5 +1,5 @@
 /** The options and the result of one run of the Raft simulator. */
-import type { InjectedBugs, RaftConfig } from "@distri/raft/RaftConfig"
+import type { RaftConfig } from "@distri/raft/RaftConfig"
 import type { Fault } from "./Fault.ts"
 import type { Invariant } from "./Invariant.ts"
 
@@ -17,8 +17,6 @@ export interface RunOptions {
    * that may join later.
    */
   readonly faults?: ReadonlyArray<Fault>
-  /** @deprecated A value that switches a bug on is refused. */
-  readonly injectedBugs?: InjectedBugs
   /** Overrides Raft's defaults and the values drawn from the seed. */
   readonly config?: Partial<Omit<RaftConfig, "id">>
   /** Default: all. */

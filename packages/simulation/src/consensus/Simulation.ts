@@ -4,7 +4,6 @@
  * same events (SIM1).
  */
 import { InvariantViolation } from "@distri/raft/invariant"
-import { refuseInjectedBugs } from "@distri/raft/RaftConfig"
 import { Client } from "./Client.ts"
 import { Cloud } from "./Cloud.ts"
 import { describeEvent } from "./describe.ts"
@@ -54,7 +53,6 @@ export const faultsOf = ({
 }
 
 export const run = (options: RunOptions): Report => {
-  refuseInjectedBugs(options)
   const { seed, nodes, durationMs = defaultDurationMs } = options
   const faults = options.faults ?? faultsOf(options)
   const journal = new Journal(options.invariants ?? allInvariants, options.eventsMax ?? 10_000_000)

@@ -35,13 +35,3 @@ export const tests = <R>(engine: Engine<R>): ReadonlyArray<ContractTest<R>> => [
   ...snapshotTests(engine),
   ...lifecycleTests(engine)
 ]
-
-/** @deprecated Use `ContractTest`, whose `run` replaces `law`. */
-export interface Law<R = never> {
-  readonly name: string
-  readonly law: ContractTest<R>["run"]
-}
-
-/** @deprecated Use `tests`. */
-export const laws = <R>(engine: Engine<R>): ReadonlyArray<Law<R>> =>
-  tests(engine).map(({ name, run }) => ({ name, law: run }))

@@ -81,16 +81,6 @@ export class SimFile {
     this.markClean(offset, length)
   }
 
-  /** @deprecated Use `failSync`. */
-  loseWaiting(): void {
-    this.failSync()
-  }
-
-  /** @deprecated Use `failSyncWrite`. */
-  loseWrite(offset: number, length: number): void {
-    this.failSyncWrite(offset, length)
-  }
-
   /**
    * Keeps synced data, and each unsynced sector independently with probability `keepRatio` (SIM4). With the
    * same probability the file keeps one of its unsynced sizes. Bytes beyond the resulting size are lost.

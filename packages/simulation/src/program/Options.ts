@@ -35,8 +35,6 @@ export interface Options<in out Input, in out Output, Extra = never> extends Pro
    * clients get up to twice this time to stop, and nodes to finish starting. Default 20 s.
    */
   readonly livenessPhase?: Duration.Input
-  /** @deprecated Use `livenessPhase`. */
-  readonly healing?: Duration.Input
   /** The kinds of faults to draw, or an explicit list. Default: no faults. */
   readonly faults?: FaultPlan | ReadonlyArray<Fault>
   /** The maximum number of repetitions of `SimClient.untilEnd` per client. Default: unlimited. */
@@ -86,9 +84,8 @@ export const durationMs = ({ duration = "60 seconds" }: Pick<AnyOptions, "durati
   Duration.toMillis(Duration.fromInputUnsafe(duration))
 
 export const livenessPhaseMs = ({
-  healing = "20 seconds",
-  livenessPhase = healing
-}: Pick<AnyOptions, "healing" | "livenessPhase">): number =>
+  livenessPhase = "20 seconds"
+}: Pick<AnyOptions, "livenessPhase">): number =>
   Duration.toMillis(Duration.fromInputUnsafe(livenessPhase))
 
 export const isFaultList = (faults: AnyOptions["faults"]): faults is ReadonlyArray<Fault> =>
@@ -118,8 +115,7 @@ export const validateOptions = (options: AnyOptions): string | undefined => {
   }
   if (clients > 250) return `clients has to be a whole number up to 250, and is ${clients}`
   if (!(rounds >= 0)) return `rounds has to be a number of 0 or more, and is ${rounds}`
-  const livenessOption = options.livenessPhase === undefined ? "healing" : "livenessPhase"
-  const durations = { duration: durationMs(options), [livenessOption]: livenessPhaseMs(options) }
+  const durations = { duration: durationMs(options), livenessPhase: livenessPhaseMs(options) }
   for (const [name, ms] of Object.entries(durations)) {
     if (!(ms >= 0 && ms < Infinity)) return `${name} has to be finite and not negative`
   }

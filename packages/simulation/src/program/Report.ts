@@ -15,9 +15,6 @@ export interface Violation {
   readonly atMs: number
 }
 
-/** @deprecated Use `Violation`. */
-export type Broken = Violation
-
 /**
  * @category models
  * @since 0.1.0
@@ -31,8 +28,6 @@ export interface Report<Input = unknown, Output = unknown> {
   readonly clients: number
   /** Empty if the run passed. */
   readonly violations: ReadonlyArray<Violation>
-  /** @deprecated Use `violations`. */
-  readonly broken: ReadonlyArray<Violation>
   /** The hash of what happened in the run, in order. Runs with equal hashes are considered identical. */
   readonly hash: string
   /** The number of scheduler callbacks and timers that were dispatched. Unrelated to `lastEvents`. */

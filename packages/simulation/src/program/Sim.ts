@@ -33,7 +33,7 @@ export type { Fault } from "./Fault.ts"
 export type { FaultPlan } from "./FaultPlan.ts"
 export type { Options } from "./Options.ts"
 export type { Hardware, Services, SimClient as Client, SimNode as Node } from "./Program.ts"
-export type { Broken, Report, Violation } from "./Report.ts"
+export type { Report, Violation } from "./Report.ts"
 export { invariant, linearizable, noErrors, noStalls, stateMachinesAgree } from "./Check.ts"
 export { describeFailure as describe } from "./describe.ts"
 export { disks, disksThatSyncWithin } from "./disks.ts"
@@ -95,8 +95,7 @@ export const run = <Input, Output, Extra = never>(
 
 const addViolation = (report: Report<any, any>, rule: string, detail: string): Report<any, any> => {
   const violations = [...report.violations, { rule, detail, atMs: report.simulatedMs }]
-  // `broken` is the deprecated alias of `violations`.
-  return { ...report, violations, broken: violations }
+  return { ...report, violations }
 }
 
 /**
@@ -131,8 +130,6 @@ export interface SearchOptions<in out Input, in out Output, Extra = never> exten
   readonly shrinkRunsMax?: number
   /** Formats the command that reproduces a failure. Default: `SEED=... INTERLEAVE=... npx vitest run`. */
   readonly replayCommand?: ReplayCommand
-  /** @deprecated Use `replayCommand`. */
-  readonly repeat?: ReplayCommand
 }
 
 /** One in this many seeds is run twice, and both runs must have the same `Report.hash` (SIM1). */
@@ -152,7 +149,7 @@ export const search = <Input, Output, Extra = never>(
       return yield* new InvalidRun({
         problem: "a search takes seeds, a list: Sim.seeds({ fresh: 20 })"
       })
-    const { seeds, shrinkRunsMax, repeat, replayCommand = repeat, ...rest } = options
+    const { seeds, shrinkRunsMax, replayCommand, ...rest } = options
     const seedOverride = yield* readEnvironmentInt("SEED")
     const interleaveOverride = yield* readEnvironmentInt("INTERLEAVE")
     const seedsToRun = seedOverride === undefined ? seeds : [seedOverride]

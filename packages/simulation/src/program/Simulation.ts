@@ -100,8 +100,6 @@ const makeReport = (
     nodes: nodes.length,
     clients: clients.length,
     violations,
-    // The deprecated name of `violations`.
-    broken: violations,
     hash: kernel.hash.value,
     events: kernel.eventCount,
     simulatedMs: Math.round(kernel.nowMs),

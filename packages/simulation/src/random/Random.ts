@@ -77,16 +77,6 @@ export class Random {
     }
     return picked
   }
-
-  /** @deprecated Use `integer`. */
-  whole(low: number, high: number): number {
-    return this.integer(low, high)
-  }
-
-  /** @deprecated Use `sample`. */
-  some<A>(list: ReadonlyArray<A>, count: number): Array<A> {
-    return this.sample(list, count)
-  }
 }
 
 const murmurFinalize = (input: number): number => {

@@ -146,7 +146,11 @@ const program = ({ call, nodes, untilEnd }: Sim.Client<Input, Numbers>) =>
   }).pipe(Effect.orDie, Effect.provide(Client.layer({ seeds: nodes })))
 
 export const bankOptions = (run: CloudRun): Sim.Options<Input, Numbers, Disk> => ({
-  ...(cloudOptions({ clients: 4, healing: "12 seconds", ...run }) as Sim.Options<any, any, Disk>),
+  ...(cloudOptions({ clients: 4, livenessPhase: "12 seconds", ...run }) as Sim.Options<
+    any,
+    any,
+    Disk
+  >),
   client: program,
   check: [Sim.noStalls, Sim.noErrors, Sim.linearizable(model), Sim.stateMachinesAgree]
 })

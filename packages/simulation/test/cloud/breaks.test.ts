@@ -10,12 +10,12 @@ import { makeCrowd } from "./crowd.ts"
 
 const faults = { partitions: true, slowness: true, resets: true, crashes: true, fromMs: 3_000 }
 /** With so many clients, some read while others write. */
-const inMemory = { nodes: 3, seconds: 10, healing: 8_000, clients: 8, rounds: 200, faults }
+const inMemory = { nodes: 3, seconds: 10, livenessPhase: 8_000, clients: 8, rounds: 200, faults }
 /** One node hears late of the others, so its rounds of reads last while writes are acknowledged. */
 const lagging = {
   nodes: 3,
   seconds: 6,
-  healing: 4_000,
+  livenessPhase: 4_000,
   clients: 16,
   rounds: 60,
   network: { delayMinMs: 0.1, delayMaxMs: 2, lossRatio: 0 },
@@ -91,7 +91,7 @@ describe("the simulated cloud finds", () => {
 /** Crashes all nodes while many writes are in flight. */
 const blackedOut = (optionsOf: typeof cloudOptions) => (seed: number) => {
   const crowd = makeCrowd(6)
-  const cloud = { seed, nodes: 3, seconds: 32, healing: 8_000, clients: 1, hasDisk: true }
+  const cloud = { seed, nodes: 3, seconds: 32, livenessPhase: 8_000, clients: 1, hasDisk: true }
   const options = optionsOf({ ...cloud, faults: blackouts })
   return Sim.run({
     ...options,

@@ -23,7 +23,7 @@ export interface CloudRun {
   readonly nodes: number
   readonly seconds: number
   /** How long the clients go on after the faults. Default 20 s. */
-  readonly healing?: Duration.Input
+  readonly livenessPhase?: Duration.Input
   /** Default: as many as the seed draws. */
   readonly clients?: number
   readonly rounds?: number

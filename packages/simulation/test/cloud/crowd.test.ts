@@ -10,7 +10,7 @@ const faults = { partitions: true, resets: true, crashes: true, restarts: true, 
 
 const run = Effect.fnUntraced(function* (seed: number, plan: FaultPlan) {
   const crowd = makeCrowd(6)
-  const cloud = { seed, nodes: 3, seconds: 6, healing: 8_000, clients: 1, faults: plan }
+  const cloud = { seed, nodes: 3, seconds: 6, livenessPhase: 8_000, clients: 1, faults: plan }
   const options = cloudOptions(cloud)
   const { violations } = yield* Sim.run({ ...options, client: crowd.program, verify: crowd.verify })
   return { broken: violations, done: crowd.counts.reduce((sum, { done }) => sum + done, 0) }

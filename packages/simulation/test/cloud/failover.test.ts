@@ -26,7 +26,7 @@ it.effect.each([2, 5, 6, 12, 16])(
       const { violations } = yield* Sim.run({
         ...options,
         network: { delayMinMs: 0.1, delayMaxMs: 2, lossRatio: 0 },
-        healing: "3 seconds",
+        livenessPhase: "3 seconds",
         client: writes(answeredMs),
         // Of the three crashes, allow only the leader's.
         canLose: (node, running) => {

@@ -16,7 +16,7 @@ it.effect("[SIM12] mutations take effect once, and a built index equals a scan, 
       seed: 5,
       nodes: 3,
       seconds: 20,
-      healing: 6_000,
+      livenessPhase: 6_000,
       clients: 2,
       hasDisk: true,
       faults
@@ -51,7 +51,7 @@ it.effect.each([
       { kind: "partition", shape: "split", nodes: ["n1", "c1"], at: 4_000, forMs: 4_000 }
     ] as const
     const rulesBrokenBy = (code: Awaited<ReturnType<typeof load>>, seed: number) => {
-      const run = { seed, nodes: 3, seconds: 9, healing: 6_000, clients: 2, faults }
+      const run = { seed, nodes: 3, seconds: 9, livenessPhase: 6_000, clients: 2, faults }
       const plan = { fromMs: 0, buildsMs: [], isBusy: true, isPinned: false }
       const alone = { ...code.cloudOptions(run), client: () => Effect.void }
       return Effect.map(Sim.run(code.withLanguage3(alone, run, plan)), ({ violations }) =>

@@ -24,7 +24,7 @@ it.effect("[LI21] [LI22] replicas know of each other through the leader, and the
       nodes: 9,
       clients: 1,
       duration: "24 seconds",
-      healing: 0,
+      livenessPhase: 0,
       network: { delayMinMs: 1, delayMaxMs: 5, lossRatio: 0 },
       faults: [
         { kind: "partition", at: 12_000, forMs: 12_000, shape: "split", nodes: ["n1", "n9"] }

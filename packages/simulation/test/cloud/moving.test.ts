@@ -34,7 +34,15 @@ const moves: ReadonlyArray<readonly [how: string, hasDisk: boolean, faults: Clou
 describe("nodes that come back at other addresses", () => {
   it.effect.each(moves)("[SE12] keep their identity and their data: %s", ([, hasDisk, faults]) =>
     Effect.gen(function* () {
-      const run = { seed: 3, nodes: 3, seconds: 26, healing: 8_000, clients: 2, hasDisk, faults }
+      const run = {
+        seed: 3,
+        nodes: 3,
+        seconds: 26,
+        livenessPhase: 8_000,
+        clients: 2,
+        hasDisk,
+        faults
+      }
       const { violations, history } = yield* Sim.run(cloudOptions(run))
       assert.deepStrictEqual(violations, [])
       // Only 60 operations complete before the first move.

@@ -73,7 +73,7 @@ const again = <E extends { readonly _tag: string }, R>(
 
 const run = Effect.fnUntraced(function* (seed: number, optionsOf = cloudOptions) {
   const { program, seen } = makeReaders()
-  const cloud = { seed, nodes: 3, seconds: 8, healing: 8_000, clients: 1, faults }
+  const cloud = { seed, nodes: 3, seconds: 8, livenessPhase: 8_000, clients: 1, faults }
   const { violations } = yield* Sim.run({ ...optionsOf(cloud), client: program })
   return { broken: violations, reads: seen.reads }
 })

@@ -179,11 +179,6 @@ describe("Simulation", () => {
     assert.isBelow(small.options.nodes, 7)
   })
 
-  it("refuses a switch for a bug", () => {
-    const injectedBugs = { losesTruncation: true }
-    assert.throws(() => run({ seed: 1, nodes: 3, injectedBugs }), "no switches for bugs")
-  })
-
   it("stops and reports a run that exceeds its event budget", () => {
     const report = run({ seed: 1, nodes: 3, eventsMax: 1_000 })
     assert.strictEqual(report.violation?.rule, "BudgetExceeded")

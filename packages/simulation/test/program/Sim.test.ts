@@ -373,22 +373,19 @@ describe("Sim.search", () => {
     Effect.gen(function* () {
       let runs = 0
       const moody = () => Effect.suspend(() => Effect.sleep(100 + runs++))
-      const { report, smallest, text } = (yield* search({ client: moody, seeds: [1] }))!
-      assert.deepStrictEqual(report.broken, report.violations)
+      const { smallest, text } = (yield* search({ client: moody, seeds: [1] }))!
       assert.isUndefined(smallest)
       assert.notInclude(text, "the smallest failing run")
       assert.strictEqual(runs, 6)
     })
   )
 
-  it.effect.each(["replayCommand", "repeat"])(
-    "starts the description with the option %s",
-    (option) =>
-      Effect.gen(function* () {
-        const failing = { client: diesInRoundSeven, seeds: [1], shrinkRunsMax: 1 }
-        const { text } = (yield* search({ ...failing, [option]: () => "replay it" }))!
-        assert.strictEqual(text.split("\n")[0], "replay it")
-      })
+  it.effect("starts the description with the option replayCommand", () =>
+    Effect.gen(function* () {
+      const failing = { client: diesInRoundSeven, seeds: [1], shrinkRunsMax: 1 }
+      const { text } = (yield* search({ ...failing, replayCommand: () => "replay it" }))!
+      assert.strictEqual(text.split("\n")[0], "replay it")
+    })
   )
 
   it.effect("shrinks a run that recorded no call", () =>

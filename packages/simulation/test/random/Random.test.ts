@@ -50,10 +50,4 @@ describe("Random", () => {
     assert.strictEqual(random.sample(list, 2).length, 2)
     assert.include(list, random.pick(list))
   })
-
-  it("keeps the deprecated names of integer and sample", () => {
-    const [left, right] = [new Random(1, "names"), new Random(1, "names")]
-    assert.strictEqual(left.whole(3, 1_000), right.integer(3, 1_000))
-    assert.deepStrictEqual(left.some([1, 2, 3, 4], 2), right.sample([1, 2, 3, 4], 2))
-  })
 })

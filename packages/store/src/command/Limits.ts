@@ -124,6 +124,3 @@ export const pageDefault = 100
 export const pageMaxBytes = 768 * 1024
 /** Documents that are sorted without an index, and array elements under `$sort`. @category configuration */
 export const sortMax = 10_000
-
-/** @deprecated Use `indexPathsMax`. */
-export const indexKeysMax = indexPathsMax

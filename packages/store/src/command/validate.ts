@@ -410,6 +410,3 @@ const operationText = (operation: Command.Operation): string => {
   }
   return text
 }
-
-/** @deprecated Use `checkMetadata`. */
-export const checkOutside = checkMetadata

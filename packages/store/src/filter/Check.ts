@@ -181,8 +181,3 @@ const intervalPredicate = ({ high, low }: Interval): Predicate => {
     return excludesHigh ? comparedToHigh < 0 : comparedToHigh <= 0
   }
 }
-
-/** @deprecated Use `containsFolded`. */
-export const contains = containsFolded
-/** @deprecated Use `startsWithFolded`. */
-export const startsWith = startsWithFolded

@@ -282,6 +282,3 @@ const countClause = (context: Context): Issue.Issue | undefined => {
     ? Issue.make(`a filter has at most ${filterClausesMax} clauses`)
     : undefined
 }
-
-/** @deprecated Use `Expression`. */
-export type Node = Expression

@@ -173,8 +173,3 @@ const orderOf = (op: RangeOperator, operand: RangeValue): Interval["order"] => {
 }
 
 const symbols: Record<RangeOperator, string> = { $gt: ">", $gte: ">=", $lt: "<", $lte: "<=" }
-
-/** @deprecated Use `Interval`. */
-export type Bound = Interval
-/** @deprecated Use `PathConditions`. */
-export type Clause = PathConditions

@@ -77,11 +77,6 @@ export class LiveView {
     this.boundary = this.keys.at(-1)
   }
 
-  /** @deprecated Use `markHasMore`. */
-  truncate(): void {
-    this.markHasMore()
-  }
-
   /** The first `count` matches, or all if there are fewer. Undefined if the view is exhausted. */
   first(count: number): ReadonlyArray<Found> | undefined {
     if (this.boundary !== undefined && this.sorted.length < count) return undefined

@@ -85,6 +85,3 @@ export type Explained = typeof Explained.Type
 
 /** @category models */
 export type { Stored }
-
-/** @deprecated Use `DecodedCursor`. */
-export type Resume = DecodedCursor

@@ -119,7 +119,3 @@ export const complete = (collection: Collection, { partial, target }: RunningBui
 
 const bytesOf = (indexes: ReadonlyArray<Index>) =>
   indexes.reduce((sum, index) => sum + index.bytes, 0)
-
-/** @deprecated Use `Size.ofBuilds`, which counts a packed index as a node does. */
-export const bytes = ({ builds }: State): number =>
-  bytesOf(builds.flatMap((build) => (build._tag === "Running" ? build.partial.indexes : [])))

@@ -132,6 +132,3 @@ export const findBoundary = <K>(
   }
   return low
 }
-
-/** @deprecated Use `RangeComparator`. */
-export type Within<K> = RangeComparator<K>

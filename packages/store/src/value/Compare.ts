@@ -182,6 +182,3 @@ const equalFields = (a: Fields, b: Fields): boolean => {
   }
   return true
 }
-
-/** @deprecated Use `isObject`. */
-export const isFields = isObject

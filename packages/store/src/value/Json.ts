@@ -192,11 +192,3 @@ const dateMaxMs = 8.64e15
 
 const isTimestamp = (ms: unknown): ms is number =>
   typeof ms === "number" && Number.isInteger(ms) && Math.abs(ms) <= dateMaxMs
-
-/** @deprecated Use `DecodeOptions`. */
-export type Form = DecodeOptions
-
-/** @deprecated Use `Decoded`. */
-export type Read = Decoded
-/** @deprecated Use `decode`. */
-export const restore = decode

@@ -193,21 +193,3 @@ const positionAfter = (
   }
   return WatchPosition.after(index)
 }
-
-/** @deprecated Use `read`. */
-export const look = read
-
-/** @deprecated Use `readInSteps`. */
-export const lookInSteps = readInSteps
-
-/** @deprecated Use `classify`. */
-export const meaning = classify
-
-/** @deprecated Use `ReadResult`. */
-export type Look = ReadResult
-
-/** @deprecated Use `ReadLimits`. */
-export type LookLimits = ReadLimits
-
-/** @deprecated Use `WatchEvent`. */
-export type Seen = WatchEvent

@@ -21,6 +21,3 @@ export const isBefore = (a: WatchPosition, b: WatchPosition): boolean =>
 
 /** @category combinators */
 export const later = (a: WatchPosition, b: WatchPosition): WatchPosition => (isBefore(a, b) ? b : a)
-
-/** @deprecated Use `WatchPosition`. */
-export type Place = WatchPosition

@@ -13,12 +13,6 @@ interface Lookup {
   readonly deny: (error: Error) => Effect.Effect<never>
 }
 
-interface Steps<A> extends Lookup {
-  /** Default: `get`. Also finds a document that a cascade has yet to delete, which still holds its unique keys. */
-  readonly getHolder?: (id: string) => Effect.Effect<Stored | undefined>
-  readonly apply: (operation: DbOperation) => Effect.Effect<A, DbError>
-}
-
 /** What the writer may read of another collection. Undefined if it has no rule there. */
 export type VisibleIn = (definition: Any) => Effect.Effect<Restriction | undefined>
 
@@ -60,14 +54,6 @@ export class Permit {
             `its user may not write this document of ${this.#collection}, which has to match the rule ${rule} before and after`
           )
     return refusal("write", this.#writable) ?? refusal("read", this.#visible)
-  }
-
-  /** @deprecated Use `authorize` and `redact`. */
-  apply<A>(operation: DbOperation, steps: Steps<A>): Effect.Effect<A, DbError> {
-    const applying = Effect.flatMapEager(this.authorize(operation, steps), (it) => steps.apply(it))
-    return Effect.catchTag(applying, "DuplicateKey", (error) =>
-      Effect.flatMap((steps.getHolder ?? steps.get)(error.id), (it) => this.redact(error, it))
-    )
   }
 
   /** Removes the id from the error if `holder`, which has the unique key, is hidden. */

@@ -24,8 +24,6 @@ import { Topics } from "../Topics.ts"
 
 export type { Explained, Seen } from "../../rpc/internal/misfit.ts"
 export { type Bypass, type Steps, toHandler, type WithoutMistake } from "../internal/definition.ts"
-/** @deprecated Use `WithoutMistake`. */
-export type { WithoutMistake as WithoutSlip } from "../internal/definition.ts"
 export { isOversized } from "../internal/limits.ts"
 
 /** The cloud has a fault that may pass. The block may still commit. @category errors */

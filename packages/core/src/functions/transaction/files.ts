@@ -62,9 +62,9 @@ const stepsOf = (tx: Transaction): Attach.Steps => ({
   apply: (operation) => tx.storeUnchecked(FileRecords, operation)
 })
 
-export const hasFiles = ({ collections }: State): boolean =>
+const hasFiles = ({ collections }: State): boolean =>
   Tree.get(collections, FileRecords.collection) !== undefined
 
 /** On a closed node, a user may not attach what the calling fiber reads as the system. */
-export const mayAttachResults = ({ options }: Gate): boolean =>
+const mayAttachResults = ({ options }: Gate): boolean =>
   !options.isClosed || Fiber.getCurrent()!.getRef(Acting)?._tag !== "System"

@@ -401,6 +401,3 @@ export const hasLostQuorumToOtherLog = (
   const remaining = voterNames.filter((node) => !withOtherLog.has(node))
   return voterNames.length > 0 && remaining.length * 2 <= voterNames.length
 }
-
-/** @deprecated Use `hasLostQuorumToOtherLog`. */
-export const majorityHasOtherLog = hasLostQuorumToOtherLog

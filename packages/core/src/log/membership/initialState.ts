@@ -64,6 +64,3 @@ export const install = Effect.fnUntraced(function* (
     entries
   }
 })
-
-/** @deprecated Use `initialStateIdOf`. */
-export const initialStateOf = initialStateIdOf

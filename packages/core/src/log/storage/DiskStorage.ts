@@ -22,7 +22,6 @@
 import type * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
-import { type InjectedBugs, refuseInjectedBugs } from "@distri/raft/RaftConfig"
 import { LogId } from "../ReplicatedLog.ts"
 import { Disk, type DiskFailed } from "./Disk.ts"
 import { cacheName, initializingName, pathOf, replaceFile } from "./internal/dataFolder.ts"
@@ -49,8 +48,6 @@ export interface Options {
    * than 1 GiB counts as 1 GiB, because recovery reads a segment into memory.
    */
   readonly segmentBytes?: number | undefined
-  /** @deprecated A value that switches a bug on is refused. */
-  readonly injectedBugs?: InjectedBugs | undefined
 }
 
 const segmentDefaultBytes = 64 * 1024 * 1024
@@ -85,7 +82,6 @@ export const layer = (
  * @since 0.1.0
  */
 export const make = Effect.fnUntraced(function* (options: Options) {
-  refuseInjectedBugs(options)
   const { directory } = options
   const segmentBytes = Math.min(options.segmentBytes ?? segmentDefaultBytes, segmentMaxBytes)
   const folder = { disk: yield* Disk, directory }

@@ -136,6 +136,3 @@ export class LogStorage extends Context.Service<
     }
   }
 >()("@distri/core/log/storage/LogStorage") {}
-
-/** @deprecated Use `StoredLog`. */
-export type Begun = StoredLog

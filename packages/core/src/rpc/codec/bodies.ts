@@ -73,6 +73,3 @@ export const codecsByMode: Record<BodyEncoding, (service: Service.Any) => BodyCo
 /** Whether the effect is already a success, as a synchronous codec returns it, and so needs no fiber. */
 export const isSuccessExit = <A, E>(effect: Effect.Effect<A, E>): effect is Exit.Success<A> =>
   Exit.isExit(effect) && Exit.isSuccess(effect)
-
-/** @deprecated Use `BodyEncoding`. */
-export type TypedMode = BodyEncoding

@@ -4,7 +4,7 @@
  * Once ready, the node sends its parent its Stats and the cloud's language five times a second, and the ticket of each `Book` that
  * ran. It stops on SIGTERM, or when its parent exits.
  */
-import { CloudNode, Collection, CurrentRequest, Database, handBack } from "@distri/core"
+import { CloudNode, Collection, CurrentRequest, Database, redirect } from "@distri/core"
 import { DistriNode } from "@distri/node"
 import { Effect, Layer, Option, Schedule } from "effect"
 import { parseArgs } from "node:util"
@@ -72,7 +72,7 @@ const Handlers = Layer.mergeAll(
       )
       return Option.getOrThrow(yield* counters.get(page)).document.count
       // Another node may serve it, and the key makes it take effect once.
-    }).pipe(Effect.catch(({ message }) => handBack(message, { started: true })))
+    }).pipe(Effect.catch(({ message }) => redirect(message, { started: true })))
   )
 )
 
