@@ -1,7 +1,6 @@
 /** What the dashboard and the command line do with accounts. */
 import { apiKey } from "@better-auth/api-key"
 import { Client, CloudNode, Service, User } from "@distri/core"
-import * as NodePart from "@distri/core/cloud/NodePart"
 import { DistriNode } from "@distri/node"
 import { assert, it } from "@effect/vitest"
 import { organization } from "better-auth/plugins/organization"
@@ -13,7 +12,6 @@ import { Dashboard, type DashboardOptions } from "../../dashboard/src/index.ts"
 import { openPage, skipIfMissing } from "../../harness/chromium.ts"
 import { long } from "../../harness/tags.ts"
 import { BetterAuth } from "../src/index.ts"
-import * as Services from "../src/internal/services.ts"
 import { emailAndPassword, live, Me, password, start } from "./program.ts"
 
 const email = "ada@example.com"
@@ -56,11 +54,11 @@ const pay = Pay.toLayer(({ cents }) => {
   return cents === 0 ? Effect.fail("nothing to pay") : Payer.useSync(({ id }) => id)
 })
 
-const startWithoutAccounts = Effect.fnUntraced(function* (part: Layer.Layer<never> = Layer.empty) {
+const startWithoutAccounts = Effect.fnUntraced(function* () {
   const logs: Array<string> = []
   const logger = Logger.layer([Logger.make(({ message }) => logs.push(String(message)))])
   const options = { listen: "127.0.0.1:0", drainTimeout: 0, leaveOnStop: false }
-  const node = Layer.provide(CloudNode.layer(RpcGroup.make(Pay), options), [pay, part, logger])
+  const node = Layer.provide(CloudNode.layer(RpcGroup.make(Pay), options), [pay, logger])
   const { address } = Context.get(yield* Layer.build(node), CloudNode)
   const url = yield* startDashboard(yield* clientOf(address), { allowEdits: true })
   return { logs, url, ...commands(`--address ${address}`) }
@@ -127,16 +125,6 @@ long(live)(
     assert.include(yield* error("users"), "give App.make the option accounts")
   }
 )
-
-live("[DA37] says so if the nodes are too old", function* () {
-  const { Identify } = Services.make([])
-  const handlers = Identify.toLayer(() => Effect.succeed(null))
-  const old = { services: [Identify], collections: [], isPrivate: true, handlers }
-  const { error, url } = yield* startWithoutAccounts(NodePart.layer("old", old))
-  assert.equal((yield* send(url, "GET users")).json.code, "NodesTooOld")
-  for (const line of ["users", "call Pay --as ada"])
-    assert.include(yield* error(line), "upgrade one")
-})
 
 long(live)(
   "[DA38] [DA42] distri users shows text as text, and distri call follows as a user",

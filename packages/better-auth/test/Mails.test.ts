@@ -1,14 +1,11 @@
-import { Client, CloudNode, Database } from "@distri/core"
-import * as NodePart from "@distri/core/cloud/NodePart"
+import { Client, Database } from "@distri/core"
 import { DistriNode } from "@distri/node"
 import { assert } from "@effect/vitest"
 import { emailOTP } from "better-auth/plugins/email-otp"
-import { Effect, Exit, Layer, Scope } from "effect"
-import { RpcGroup } from "effect/rpc"
+import { Effect, Exit, Scope } from "effect"
 import { vi } from "vitest"
 import { long } from "../../harness/tags.ts"
 import { BetterAuth } from "../src/index.ts"
-import * as Services from "../src/internal/services.ts"
 import { emailAndPassword, live, Me, password, start, test } from "./program.ts"
 
 const strict = { emailAndPassword: { ...emailAndPassword, requireEmailVerification: true } }
@@ -120,22 +117,6 @@ long(test)(
     assert.equal((yield* verify("the code")).status, 200)
   }
 )
-
-test("[AC36] a code stays readable for a node of 0.2.0", function* () {
-  const { address, onNode, signUp } = yield* withCodes()
-  const { Respond } = Services.make([])
-  const handlers = Respond.toLayer(() => Effect.never)
-  const old = NodePart.layer("old", {
-    services: [Respond],
-    collections: [],
-    isPrivate: true,
-    handlers
-  })
-  const options = { listen: "127.0.0.1:0", seeds: [address], drainTimeout: 0, leaveOnStop: false }
-  yield* Layer.build(Layer.provide(CloudNode.layer(RpcGroup.make(), options), old))
-  yield* Effect.delay(signUp("ada"), "1 second")
-  assert.include(yield* onNode(stored("auth-verification")), "the code:0")
-})
 
 long(live)("[AC27] without mail, production warns or refuses; distri dev prints", function* () {
   const secret = DistriNode.secret()

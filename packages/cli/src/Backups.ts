@@ -86,14 +86,11 @@ export const backup = Command.make(
     const saved = yield* save(bytes, file, force).pipe(
       // A retry starts from the first byte, and standard output cannot be rewound.
       Effect.retry({ times: 2, while: ({ _tag }) => !isStdout && _tag === "StreamBroken" }),
-      Effect.catchTags({
-        Unavailable: ({ reason }) =>
-          failCommand(
-            `the node cannot confirm that it has all writes (${reason}); try another --node, or use "distri recover" if the majority is lost`
-          ),
-        ServiceNotFound: () =>
-          failCommand("the nodes run a release without remote backups; upgrade one of them")
-      })
+      Effect.catchTag("Unavailable", ({ reason }) =>
+        failCommand(
+          `the node cannot confirm that it has all writes (${reason}); try another --node, or use "distri recover" if the majority is lost`
+        )
+      )
     )
     const { json, text } = summarize(file, saved)
     yield* report(json, `saved and verified ${text}`, isStdout ? warn : print)
@@ -306,7 +303,7 @@ const restoreIntoRunningCloud = Effect.fnUntraced(function* (
           failCommand(
             isClient
               ? "DISTRI_KEY names a client's key, to which the nodes do not open their database; set it to the cloud key, and repeat the command"
-              : `${message}\nnodes of release 0.2.0 with rules or accounts admit not even the cloud key; upgrade them, or restore a new cloud with --data`
+              : message
           )
         ),
       BackupError: ({ message }) => failCommand(message),

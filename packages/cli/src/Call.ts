@@ -9,7 +9,6 @@ import {
 } from "@distri/core"
 import { NoteCallAs } from "@distri/core/cloud/AccessServices"
 import { borrowUser } from "@distri/core/client/borrowUser"
-import { absenceOf } from "@distri/core/cloud/UserServices"
 import { decodeUtf8, jsonOf } from "@distri/core/rpc/codec/JsonCodec"
 import { streamKindOf } from "@distri/core/rpc/codec/Parts"
 import * as Command from "effect/cli/Command"
@@ -138,11 +137,9 @@ const parseUser = Effect.fnUntraced(function* (text: string) {
 const borrow = (service: string, user: string) =>
   Client.use((client) => borrowUser(client, user, service)).pipe(
     Effect.map((json) => json as typeof AnyUser.Type),
-    Effect.catchTag("ServiceNotFound", (error) =>
+    Effect.catchTag("ServiceNotFound", () =>
       failCommand(
-        absenceOf(error).code === "NoAccounts"
-          ? `this program has no accounts, so --as finds nobody; give the user as JSON, as in --user '{"id":"ada"}'`
-          : `${absenceOf(error).message}, or give the user as JSON with --user`
+        `this program has no accounts, so --as finds nobody; give the user as JSON, as in --user '{"id":"ada"}'`
       )
     )
   )
@@ -150,13 +147,7 @@ const borrow = (service: string, user: string) =>
 /** Has a node log the call (DA43). The holder of a client key is no operator, and vouches like any program. */
 const noted = Effect.fnUntraced(function* (service: string, user?: typeof AnyUser.Type) {
   if (user === undefined || (yield* hasClientKey)) return user
-  yield* (yield* Client)
-    .call(NoteCallAs, { service, user: user.id })
-    .pipe(
-      Effect.catchTag("ServiceNotFound", () =>
-        note("the nodes run a release of Distri that does not log this call; upgrade one")
-      )
-    )
+  yield* (yield* Client).call(NoteCallAs, { service, user: user.id })
   return user
 })
 

@@ -1,7 +1,7 @@
 /**
  * `distri nodes remove`: takes a node out of its cloud for good (DP6).
  *
- * `Refuse`, which all releases offer, removes the member and keeps its name from returning. The leader protects the
+ * `Refuse` removes the member and keeps its name from returning. The leader protects the
  * quorum too (LM5), but it keeps a request that it cannot grant, and gives no reason. So the command checks first.
  */
 import { Client, ListRefused, Refuse, Stats } from "@distri/core"

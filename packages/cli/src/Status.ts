@@ -58,7 +58,6 @@ const fetchServers = Effect.fnUntraced(function* (all: ReadonlyArray<NodeStatus>
   const ask = ({ address, node }: Stats.Stats) =>
     Effect.match(call(EngineStats, undefined, briefly(address)), {
       onSuccess: (servers) => (servers === null ? [] : [[node, servers] as const]),
-      // A node of an earlier release lacks the service.
       onFailure: () => []
     })
   const external = all.filter(hasReplied).filter(({ voters }) => voters.length === 0)
@@ -163,7 +162,7 @@ export const nodes = Command.make(
   Command.withSubcommands([remove])
 )
 
-/** Undefined if the node does not answer or lacks the service, as one of an earlier release may. */
+/** Undefined if the node does not answer or does not offer the service to this caller. */
 const fetchFrom = <
   S extends typeof StorageStats | typeof Diagnosis | typeof ThreadStats | typeof DashboardStats
 >(
@@ -202,10 +201,7 @@ export const describeStorage = (storage: typeof StorageStats.successSchema.Type)
   ]
 }
 
-const noDiagnosis = field(
-  "Time by User",
-  "unknown: the node runs an earlier release, or did not say"
-)
+const noDiagnosis = field("Time by User", "unknown: the node did not say")
 
 const inspect = Effect.fnUntraced(function* (one: NodeStatus) {
   if (!hasReplied(one)) return { json: one, text: `${one.node} (${one.error})`, diagnosed: [] }

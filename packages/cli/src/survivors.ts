@@ -89,7 +89,7 @@ const statsOfAll = Effect.gen(function* () {
   )
 })
 
-/** `Stats` has no log id, but the load that every release reports has. */
+/** `Stats` has no log id, but the load that a node reports has. */
 const withLog = (stats: Stats.Stats): Effect.Effect<Survivor> =>
   ClientConnection.open(Address.Address.make(stats.address), {}, () => Effect.void).pipe(
     Effect.flatMap((connection) => connection.probe("")),

@@ -46,13 +46,13 @@ long(it.live)(
         "db find nootes",
         "db add notes {}",
         "queues",
-        "consumers"
+        "consumers",
+        "engine move --dry-run"
       ])
         assert.include(yield* asClient(error(line)), "cloud key", line)
       assert.include(yield* asClient(error("workflows")), "DISTRI_KEY must name it")
       const refusal = yield* asClient(error(`restore ${backup} --all --drop`))
       assert.match(refusal, /names a client's key.*set it to the cloud key/)
-      assert.notInclude(refusal, "0.2.0")
     })
 )
 

@@ -1,6 +1,5 @@
 /** `distri logs`, against nodes in this process. */
 import { Client, CloudNode, Service } from "@distri/core"
-import { ListFailures } from "@distri/core/cloud/FailureService"
 import { gatherFailures } from "@distri/core/client/gatherFailures"
 import { DistriNode } from "@distri/node"
 import { assert, it } from "@effect/vitest"
@@ -64,18 +63,17 @@ it.live("[DA35] lists failures, finds one by its message, and escapes control ch
     assert.include(yield* error("logs --kind defects"), `did you mean "defect"`)
     assert.include(yield* error("logs --node nope"), "known: a")
 
-    // As if one more node ran an earlier release, and another were down.
+    // As if another node were down.
     const nodes = Stream.map(client.nodes, (views) => {
       const view = [...views.values()][0]!
-      const services = view.info.services.filter(({ name }) => name !== ListFailures._tag)
-      const others = [{ node: "old", services }, { node: "down" }]
-      const added = others.map((info) => [info.node, { ...view, info: { ...view.info, ...info } }])
-      return new Map(added as never) as typeof views
+      return new Map([
+        ["down", { ...view, info: { ...view.info, node: "down" } }]
+      ] as never) as typeof views
     })
     const { cursors, missing } = yield* gatherFailures({ call, nodes }, { after: { down: "1-2" } })
     assert.deepEqual(
       missing.map(({ cause, node }) => `${node} ${cause}`),
-      ["down silent", "old tooOld"]
+      ["down silent"]
     )
     assert.deepEqual(cursors, { down: "1-2" })
   })

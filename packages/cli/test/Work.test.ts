@@ -1,10 +1,9 @@
 /** `distri workflows` and `queues`, against a node whose answers the test gives. */
-import { ActionRefused, Client, ServiceNotFound, type Work, WorkNotFound } from "@distri/core"
+import { ActionRefused, type Work, WorkNotFound } from "@distri/core"
 import { type Handlers, serve } from "@distri/core/cloud/workflows/WorkflowServices"
 import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import { long } from "../../harness/tags.ts"
-import { explainErrors } from "../src/operator/Operator.ts"
 import * as render from "../src/operator/render.ts"
 import { startNode } from "./inProcess.ts"
 
@@ -281,29 +280,10 @@ it.live("[WF108] a group without jobs is paused, with a note", () =>
   })
 )
 
-it.live.each([
-  [{}, "no pending job"],
-  [{ next: "more" }, "none of the 2 oldest pending jobs"]
-] as const)("[WF108] if no node can look a group up, a page with %j is searched", ([next, jobs]) =>
+it.live("[WF108] a group is paused without a note if the lookup fails", () =>
   Effect.gen(function* () {
-    const job = {
-      queue: "sms",
-      id: "",
-      state: "pending",
-      payload: "",
-      attempts: 0,
-      at: at(0)
-    } as const
-    const page = { jobs: ["team-6", "team-7"].map((group) => ({ ...job, group })), ...next }
-    const notes = yield* notesOf(
-      { "distri/ListJobs": () => Effect.succeed(page) },
-      "pause sms --group team-7",
-      "pause sms --group team7"
-    )
-    assert.deepStrictEqual(notes, [
-      "",
-      `${jobs} of sms has the group "team7"; did you mean "team-7"?`
-    ])
+    const failing = { "distri/FindGroup": () => Effect.die("no lookup") }
+    assert.deepStrictEqual(yield* notesOf(failing, "pause sms --group a"), [""])
   })
 )
 
@@ -359,11 +339,6 @@ it.live("[CM2] names the cure for typos, and for clouds that cannot answer", () 
     )
 
     assert.include(yield* (yield* startNode()).error("queues"), "need ClusterDistri.layer()")
-    const ofOldNode = new ServiceNotFound({ service: "distri/ListRuns", offered: [] })
-    const explained = explainErrors(Effect.fail(ofOldNode)).pipe(
-      Effect.provideService(Client, undefined as never)
-    )
-    assert.include((yield* Effect.flip(explained)).message, "upgrade one that is a runner")
   })
 )
 

@@ -1,7 +1,6 @@
 import { Client, CloudNode, Collection, Database } from "@distri/core"
-import { IndexStats } from "@distri/core/database/protocol/IndexStats"
 import { assert } from "@effect/vitest"
-import { Context, Effect, Layer, Stream } from "effect"
+import { Context, Effect, Layer } from "effect"
 import { RpcGroup } from "effect/rpc"
 import { simulated } from "../../harness/simulated.ts"
 import { long } from "../../harness/tags.ts"
@@ -32,7 +31,7 @@ const rowsBy = (sampled: Client["Service"]) =>
     slowQueries.map(({ examined, nodes, shape, times }) => [shape, times, examined, ...nodes])
   )
 
-long(simulated)("[DA10] adds up the slow queries of the nodes that report them", () =>
+long(simulated)("[DA10] adds up the slow queries of all nodes", () =>
   Effect.gen(function* () {
     const { a, b, client, notes } = yield* start
     yield* notes.deleteAll({ text: "none" })
@@ -41,21 +40,6 @@ long(simulated)("[DA10] adds up the slow queries of the nodes that report them",
       ["count { text: ? }", 3, 3000, "a", "b"],
       ["delete { text: ? }", 1, 1000, "a", "b"]
     ])
-
-    // As if `b` ran an earlier release.
-    const nodes = Stream.map(
-      client.nodes,
-      (views) =>
-        new Map(
-          Array.from(views, ([node, view]) => {
-            const services = view.info.services.filter(
-              ({ name }) => node !== "b" || name !== IndexStats._tag
-            )
-            return [node, { ...view, info: { ...view.info, services } }]
-          })
-        )
-    )
-    assert.deepInclude(yield* rowsBy({ ...client, nodes }), ["count { text: ? }", 1, 1000, "a"])
   }).pipe(Effect.provide(Platform))
 )
 

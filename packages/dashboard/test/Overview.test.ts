@@ -34,6 +34,17 @@ const healthy = {
   digest: "same"
 }
 
+const idle = {
+  cluster: "test",
+  latencies: [],
+  errors: [],
+  maySeeWork: true,
+  slowQueries: [],
+  builds: [],
+  missingIndexes: [],
+  kinds: []
+}
+
 const after = (...polls: ReadonlyArray<Poll>) => withWork(undefined, polls)
 
 const withWork = (work: Work | undefined, polls: ReadonlyArray<Poll>) =>
@@ -57,9 +68,10 @@ const withWork = (work: Work | undefined, polls: ReadonlyArray<Poll>) =>
         ...poll[node]?.replica
       }
       const reply = {
+        ...idle,
         stats,
         overloaded,
-        servers: poll[node]?.servers,
+        servers: poll[node]?.servers ?? null,
         replica,
         storage: poll[node]?.storage,
         diagnosis: poll[node]?.diagnosis
@@ -274,7 +286,7 @@ it.each([
 ])("[DP5] the verdict on %s is %s", (_, level, offered, names, isDevelopment) => {
   const stats = { ...healthy, node: "a", role: "leader", voters: names, survives: 0 }
   const info = { node: "a", address: "a", services: offered.map((name) => ({ name })) }
-  const samples = [{ info, reply: { stats } }] as never
+  const samples = [{ info, reply: { ...idle, stats } }] as never
   const { overview } = step(undefined, { atMs: 0, samples, error: undefined, isDevelopment })
   assert.strictEqual(overview.verdict.level, level)
 })

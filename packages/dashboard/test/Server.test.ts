@@ -75,24 +75,6 @@ simulated("[DA2] polls once per interval for all pages, and never without one", 
   }).pipe(Effect.provide(Platform))
 )
 
-simulated("[DA1] asks for Stats if a node does not offer DetailedStats", () =>
-  Effect.gen(function* () {
-    const client = yield* startNode
-    const nodes = Stream.map(
-      client.nodes,
-      (views) =>
-        new Map(
-          Array.from(views, ([node, view]) => {
-            const services = view.info.services.filter(({ name }) => name !== DetailedStats._tag)
-            return [node, { ...view, info: { ...view.info, services } }]
-          })
-        )
-    )
-    const status = yield* Effect.flatten(makeSampler({ ...client, nodes }, 2000))
-    assert.deepStrictEqual([status.nodes[0]!.state, status.hasLifetimeLatencies], ["leader", true])
-  }).pipe(Effect.provide(Platform))
-)
-
 simulated("[DA1] counts the errors of each service, and marks only its defects", () =>
   Effect.gen(function* () {
     const client = yield* startNode

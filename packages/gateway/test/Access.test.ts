@@ -203,6 +203,7 @@ test("[GW1] unsafe or mistaken options stop the start, with the remedy", functio
     ["not an origin", { origins: ["*"] }],
     ["not a host name", { hosts: ["https://api.example"] }],
     ['has no option "bodyMax"', { limits: { bodyMax: 1 } }],
+    ['has no option "license"', { docs: { license: "MIT" } }],
     ["whole number", { limits: { bodyBytesMax: "1mb" } }],
     ["a path like", { basePath: "api" }],
     ["a duration like", { stopDelay: "soon" }],

@@ -36,17 +36,15 @@ long(test)(
   }
 )
 
-for (const greets of [true, false])
-  test(`[UI6] mutations of any size that waited offline keep their order, ${greets ? "with" : "without"} a greeting`, function* () {
-    const { browser, connect, lines } = yield* start
-    const { say } = yield* connect({ token: "ada" })
-    browser.greets = greets
-    yield* browser.goOffline
-    const calls = yield* Effect.forEach(texts, (text, at) => say(text.padEnd(at % 5 ? 0 : 200_000)))
-    browser.isOnline = true
-    yield* Effect.all(calls)
-    assert.deepEqual(yield* lines, byAda)
-  })
+test("[UI6] mutations of any size that waited offline keep their order", function* () {
+  const { browser, connect, lines } = yield* start
+  const { say } = yield* connect({ token: "ada" })
+  yield* browser.goOffline
+  const calls = yield* Effect.forEach(texts, (text, at) => say(text.padEnd(at % 5 ? 0 : 200_000)))
+  browser.isOnline = true
+  yield* Effect.all(calls)
+  assert.deepEqual(yield* lines, byAda)
+})
 
 test("[UI6] a slow mutation holds up the next, but no other service, and none without `ordered`", function* () {
   const { connect, gate, lines } = yield* start
@@ -300,7 +298,6 @@ const makeBrowser = Effect.gen(function* () {
     cookie: undefined as string | undefined,
     isOnline: true,
     hears: true,
-    greets: true,
     dials: 0,
     goOffline: Effect.suspend(() => {
       browser.isOnline = false
@@ -316,7 +313,7 @@ const makeBrowser = Effect.gen(function* () {
       sockets.add(this.on("close", () => sockets.delete(this)))
     }
     override emit(event: string, ...parts: Array<unknown>) {
-      const isLost = event === "message" && (!browser.hears || (!browser.greets && !parts[1]))
+      const isLost = event === "message" && !browser.hears
       return isLost || super.emit(event, ...parts)
     }
   }

@@ -1,4 +1,4 @@
-/** The application whose costs are counted: a small Conduit. It uses no `App`, so that it runs on 0.2.0 too. */
+/** The application whose costs are counted: a small Conduit. */
 import { ClusterDistri, Queue } from "@distri/cluster"
 import {
   CloudNode,
@@ -15,8 +15,6 @@ import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Schema from "effect/Schema"
-import { existsSync } from "node:fs"
-import { checkoutUrl } from "../checkout.ts"
 
 const { Int, String: Text } = Schema
 
@@ -43,15 +41,10 @@ class Articles extends Collection.make("articles", {
   ]
 }) {}
 
-/** 0.2.0 has no references. */
-const references: object = existsSync(checkoutUrl("packages/app"))
-  ? { references: { article: { to: Articles, onDelete: "cascade" } } }
-  : {}
-
 class Likes extends Collection.make("likes", {
   document: Schema.Struct({ _id: Text, person: Text, article: Text }),
   indexes: [{ name: "article", keys: ["article"] }],
-  ...references
+  references: { article: { to: Articles, onDelete: "cascade" } }
 }) {}
 
 /** Nothing is offered to it. An idle node has its worker. */

@@ -11,7 +11,7 @@ const usage = `Counts the work of one request, and of an idle minute, in the sim
   pnpm check costs [options]
 
   --update           writes the counts to packages/benchmarks/src/costs/budgets.json
-  --checkout FOLDER  counts another installed checkout, from 0.2.0 on, against the budgets of this one
+  --checkout FOLDER  counts another installed checkout against the budgets of this one
   --seed N           of the random numbers, such as those of placement (1)
   --help
 

@@ -33,8 +33,8 @@ export interface Node {
   readonly residentMb: () => number
   readonly isWritingSnapshot: () => boolean
   readonly probe: (request: Probe.Request) => Promise<unknown>
-  /** The sum of a metric's series. 0.2.0 shows them to any user, and so needs a cookie. */
-  readonly gauge: (name: string, cookie: string) => Promise<number>
+  /** The sum of a metric's series. */
+  readonly gauge: (name: string) => Promise<number>
 }
 
 export interface Options {
@@ -119,10 +119,8 @@ const makeNode = (
       variables.DISTRI_DATA !== undefined &&
       readdirSync(variables.DISTRI_DATA).some((name) => /^(snapshot|new)-.*\.part$/.test(name)),
     probe: (request) => running.ask(request),
-    gauge: async (name, cookie) => {
-      const text =
-        (await get("/metrics", { authorization: `Bearer ${metricsToken}` })) ??
-        (await get("/metrics", { cookie }))
+    gauge: async (name) => {
+      const text = await get("/metrics", { authorization: `Bearer ${metricsToken}` })
       const series = (text ?? "").matchAll(new RegExp(`^${name}\\{.*${address}.*\\} (\\S+)`, "gm"))
       const values = Array.from(series, ([, value]) => Number(value))
       return values.length === 0 ? NaN : values.reduce((sum, value) => sum + value)

@@ -1,7 +1,4 @@
-/**
- * A node of the help desk with its gateway, as it is deployed, and with the services of `services.ts`. It arranges the
- * layers itself, since 0.2.0 has no `App`.
- */
+/** A node of the help desk with its gateway, as it is deployed, and with the services of `services.ts`. */
 import { ClusterDistri } from "@distri/cluster"
 import { CloudNode, type CloudNodeOptions, db } from "@distri/core"
 import { Gateway } from "@distri/gateway"
@@ -9,7 +6,6 @@ import * as FetchHttpClient from "effect/http/FetchHttpClient"
 import * as Layer from "effect/Layer"
 import * as Rpc from "effect/rpc/Rpc"
 import * as RpcGroup from "effect/rpc/RpcGroup"
-import { existsSync } from "node:fs"
 import { flushCompileCache } from "node:module"
 import { checkoutUrl } from "../checkout.ts"
 import { importHelpdesk } from "./helpdesk.ts"
@@ -59,7 +55,7 @@ const own: Partial<CloudNodeOptions> = {
   ...(postgres && { engine: postgres.PostgresEngine.layer({ url, schema: "helpdesk" }) }),
   // The driver has the cloud's key, and fills the database.
   database: ({ _tag }) => (_tag === "Node" || _tag === "Cloud" ? undefined : "needs the cloud key"),
-  ...(existsSync(checkoutUrl("packages/app")) && { closed: true })
+  closed: true
 }
 
 serve({

@@ -32,11 +32,10 @@ const sum = (all: ReadonlyArray<number>) => all.reduce((a, b) => a + b, 0)
 
 export const steady =
   (durationMs: number): Scene =>
-  async ({ cloud, heavy, orgs }) => {
+  async ({ cloud, orgs }) => {
     const { nodes } = cloud
-    const cookie = heavy.headers["cookie"]!
     const countRuns = async () =>
-      sum(await Promise.all(nodes.map((node) => node.gauge(runsMetric, cookie))))
+      sum(await Promise.all(nodes.map((node) => node.gauge(runsMetric))))
     const before = { ...received, runs: await countRuns() }
     await Promise.all(nodes.map((node) => node.probe({ act: "begin" })))
     const percents = meter(cloud)
@@ -44,7 +43,7 @@ export const steady =
     const cpuPercent = sum(percents())
     const ends = nodes.map((node) => node.probe({ act: "end" }) as Promise<Observed>)
     const observed = await Promise.all(ends)
-    const utilization = await nodes[0]!.gauge("distri_database_utilization", cookie)
+    const utilization = await nodes[0]!.gauge("distri_database_utilization")
     return {
       cpuPercent,
       residentMb: Math.max(...nodes.map((node) => node.residentMb())),
@@ -116,7 +115,7 @@ export const restart: Scene = async ({ cloud, pages }) => {
   return { liveAgainMs: performance.now() - killedAtMs, ...restarted }
 }
 
-export const deploy: Scene = async ({ cloud, heavy, pages }) => {
+export const deploy: Scene = async ({ cloud, pages }) => {
   const beganMs = performance.now()
   for (const node of cloud.nodes) {
     await node.stop("SIGTERM")
@@ -125,7 +124,7 @@ export const deploy: Scene = async ({ cloud, heavy, pages }) => {
   const ms = performance.now() - beganMs
   await sleep(60_000)
   const counts = await Promise.all(
-    cloud.nodes.map((node) => node.gauge("distri_live_subscriptions", heavy.headers["cookie"]!))
+    cloud.nodes.map((node) => node.gauge("distri_live_subscriptions"))
   )
   return { ms, busiestPercent: (100 * Math.max(...counts)) / sum(counts) }
 }

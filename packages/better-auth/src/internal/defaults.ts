@@ -36,7 +36,7 @@ export const makeOptions = Effect.fnUntraced(function* (
 ) {
   const { isDev, isTest, models, options, origin, secrets } = settings
   const store = yield* Store.make
-  const guards = { checkUser: Usable.make(settings), codes: yield* Codes.make(settings) }
+  const guards = { checkUser: Usable.make(settings), codes: Codes.make(settings) }
   const defaults: BetterAuthOptions = {
     emailAndPassword: { enabled: false, revokeSessionsOnPasswordReset: true },
     account: { encryptOAuthTokens: true },

@@ -60,7 +60,7 @@ export const make = (trust: ReadonlyArray<string>) => {
       repeat: "read",
       callers
     }),
-    /** Nobody calls it. By offering it, a node tells the others that they may encrypt codes. */
+    /** Nobody calls it. A node of 0.6.0 encrypts codes only while all nodes offer it. */
     ReadsSealedCodes: Service.make("distri/AuthReadsSealedCodes", { callers })
   }
 }

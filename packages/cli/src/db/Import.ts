@@ -27,8 +27,7 @@ import { describe, note, formatNumber, plural, report } from "../Output.ts"
 import { StandardStreams, type UserError, failCommand } from "../Program.ts"
 import * as Progress from "../Progress.ts"
 import { collection, createIfMissing } from "./Arguments.ts"
-import { listCheckedForUpdate } from "./byFilter.ts"
-import { announce, checkRecords, hasSchema, skipTriggers, unchecked } from "./checks.ts"
+import { announce, skipTriggers, unchecked } from "./checks.ts"
 import { columnTypeOf, pathOf } from "./schema/fields.ts"
 import { applySchema, canPreview, fetchTypes } from "./schema/records.ts"
 import { listChecked } from "./dataPath.ts"
@@ -306,13 +305,9 @@ const checkOnNode = Effect.fnUntraced(function* (
   { onConflict = "fail", unchecked }: WriteOptions
 ) {
   yield* noteBound(collection)
-  const checked = yield* listChecked([collection], unchecked)
+  const checked = yield* listChecked(unchecked)
   const inputs = [{ name: collection, items: records }]
   const { documents } = yield* Loading.prepare(checked, inputs, { origin: "import", onConflict })
-  const isOnDataPath = checked.has(collection)
-  // Nodes of an earlier release can check only the schema.
-  if (!isOnDataPath && !unchecked && (yield* hasSchema(collection)))
-    yield* checkRecords(collection, records)
   // A client's key may be allowed to write documents that it cannot read.
   if (onConflict === "replace")
     yield* Effect.ignore(
@@ -320,7 +315,7 @@ const checkOnNode = Effect.fnUntraced(function* (
         PartialRows.noteResets(it, records)
       )
     )
-  return { documents, isOnDataPath }
+  return { documents, isOnDataPath: checked.has(collection) }
 })
 
 const update = Effect.fnUntraced(
@@ -332,7 +327,7 @@ const update = Effect.fnUntraced(
   ) {
     const { dryRun, unchecked } = options
     yield* noteBound(collection)
-    const checked = yield* listCheckedForUpdate(collection, unchecked)
+    const checked = yield* listChecked(unchecked)
     const target = yield* Patching.open(checked, collection)
     const prepared = yield* PartialRows.prepareUpdate(target, records, options)
     if (!dryRun) {

@@ -84,9 +84,8 @@ const getBuilds = Effect.flatMap(getDocuments, ({ builds }) => builds?.() ?? Eff
 const buildOf = (collection: string) =>
   Effect.map(getBuilds, (builds) => builds?.find((each) => each.collection === collection))
 
-/** Undefined if the nodes run an earlier release. */
 const definitionOf = (collection: string) =>
-  Effect.flatMap(getDocuments, (documents) => documents.describe?.(collection) ?? Effect.undefined)
+  Effect.flatMap(getDocuments, ({ describe }) => Effect.map(describe!(collection), (it) => it!))
 
 const build = Effect.fnUntraced(function* (operation: IndexBuilds.Operation) {
   const documents = yield* getDocuments
@@ -117,8 +116,7 @@ const replace = Effect.fnUntraced(function* (
   created: typeof IndexSchema.Type
 ) {
   const alter = Effect.gen(function* () {
-    // Only nodes that can describe a collection can build in the background.
-    const { indexes, ...options } = (yield* definitionOf(collection))!
+    const { indexes, ...options } = yield* definitionOf(collection)
     const kept = indexes.filter(({ name }) => name !== dropped)
     if (kept.length === indexes.length)
       return yield* new IndexNotFound({ collection, index: dropped })
@@ -135,18 +133,12 @@ const replace = Effect.fnUntraced(function* (
   ] as const
   yield* (yield* getDocuments).execute({ _tag: "Batch", operations }).pipe(
     Effect.catchTag("BatchRefused", ({ reason }) => Effect.fail(reason)),
-    Effect.catchTag("LimitReached", (limit) =>
-      Effect.flatMap(definitionOf(collection), (definition) =>
-        definition === undefined ? Effect.fail(limit) : alter
-      )
-    )
+    Effect.catchTag("LimitReached", () => alter)
   )
 })
 
 const setExpiry = Effect.fnUntraced(function* (collection: string, expires: string) {
   const definition = yield* definitionOf(collection)
-  if (definition === undefined)
-    return yield* failCommand("the nodes run a release that cannot change the expiry")
   const running = yield* buildOf(collection)
   // The same command again joins its own build.
   if (running?.expires !== expires || running.indexes.length > 0) yield* noteCancelled(running)
@@ -178,8 +170,6 @@ const noteCancelled = (status: BuildStatus | undefined) =>
 const listIndexes = Effect.fnUntraced(function* (collection: string) {
   const status = yield* buildOf(collection)
   const definition = yield* definitionOf(collection)
-  if (definition === undefined)
-    return yield* note("the nodes run a release that cannot list indexes")
   yield* reportAll([{ name: "_id", keys: ["_id"], unique: true }, ...definition.indexes], {
     INDEX: (one) => one.name,
     FIELDS: (one) => one.keys.join(", "),

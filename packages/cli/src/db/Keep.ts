@@ -71,10 +71,7 @@ export const keep = Command.make(
           collection,
           all.map((one) => one.collection)
         )
-      if (suspend)
-        return yield* status.inForce === null
-          ? note(`"${collection}" has no bound in force`)
-          : failCommand("a node of an earlier release has refused the command; repeat it")
+      if (suspend) return yield* note(`"${collection}" has no bound in force`)
       const request = { collection, force, isDryRun: !yes }
       const result = yield* call(ApplyBound, request, { timeout: "10 minutes" })
       const { declared, documents: total, excess, referrers } = result

@@ -228,7 +228,7 @@ export const drop = Command.make(
       const cascades =
         (hasTriggers ||
           (yield* fetchReferences).some(({ from, to }) => to === collection && from !== to)) &&
-        (yield* listChecked([collection], flags.unchecked)).has(collection)
+        (yield* listChecked(flags.unchecked)).has(collection)
       if (cascades) yield* editAll({ _tag: "DeleteDocuments", collection, filter: {} }, flags)
       else if (!flags.yes) return yield* askForYes("delete", collection, total)
       yield* announce(`drops "${collection}"`)

@@ -9,7 +9,7 @@ import * as Stream from "effect/Stream"
 import { note, plural } from "../Output.ts"
 import { failCommand } from "../Program.ts"
 import * as Progress from "../Progress.ts"
-import { announce, hasSchema } from "./checks.ts"
+import { announce } from "./checks.ts"
 import { explainRefusal, idsOf, listChecked } from "./dataPath.ts"
 import * as Deletions from "./deletions.ts"
 import { checkWriter } from "./filterChecks.ts"
@@ -49,10 +49,7 @@ export const editAll = Effect.fnUntraced(function* (edit: EditByFilter, flags: F
 const preview = Effect.fnUntraced(function* (edit: EditByFilter, { unchecked, yes }: Flags) {
   const { collection, filter } = edit
   const action = edit._tag === "UpdateDocuments" ? "update" : "delete"
-  const checked =
-    action === "update"
-      ? yield* listCheckedForUpdate(collection, unchecked)
-      : yield* listChecked([collection], unchecked)
+  const checked = yield* listChecked(unchecked)
   if (checked.has(collection)) yield* checkWriter(collection, filter)
   const ids = checked.has(collection) ? yield* idsOf(checked, collection, filter) : undefined
   const total = ids?.length ?? (yield* (yield* Client).documents.count(collection, filter))
@@ -64,19 +61,6 @@ const preview = Effect.fnUntraced(function* (edit: EditByFilter, { unchecked, ye
     yield* Effect.forEach(consequences, (each) => note(Deletions.describe(each)))
   }
   return yes ? { ids, total } : yield* askForYes(action, collection, total)
-})
-
-/** Nodes of 0.3.0 have the schema, but would apply the update to documents that they have not upgraded. */
-export const listCheckedForUpdate = Effect.fnUntraced(function* (
-  collection: string,
-  isUnchecked: boolean
-) {
-  const checked = yield* listChecked([collection], isUnchecked)
-  if (isUnchecked || checked.has(collection) || collection.startsWith("distri--")) return checked
-  if (!(yield* hasSchema(collection))) return checked
-  return yield* failCommand(
-    `no node can check this update of "${collection}"; upgrade one node, update by id, or run distri migrate and then add --unchecked`
-  )
 })
 
 export const askForYes = (action: string, collection: string, total: number) =>

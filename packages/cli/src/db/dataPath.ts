@@ -1,35 +1,24 @@
 /** Chooses between the data path of `db` and raw access, for the commands that change many documents (DA44). */
 import { Client } from "@distri/core"
-import { fetchShapes, isOffered } from "@distri/core/client/editing"
+import { fetchShapes } from "@distri/core/client/editing"
 import { formatIssues } from "@distri/core/cloud/EditServices"
 import { findMatches } from "@distri/core/client/bulkEditing"
-import { EditDocuments, type EditRefused } from "@distri/core/cloud/BulkEditServices"
+import type { EditRefused } from "@distri/core/cloud/BulkEditServices"
 import type { Document, Fields } from "@distri/store/value/Value"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
-import { note } from "../Output.ts"
 import { streamDocuments } from "./Arguments.ts"
 import { dateAdvice } from "./schema/filterMistakes.ts"
 
 /** The collections that a command uses through the data path. */
 export type Checked = ReadonlySet<string>
 
-/** `written` are the collections that the command changes. */
-export const listChecked = Effect.fnUntraced(function* (
-  written: ReadonlyArray<string>,
-  isUnchecked: boolean
-) {
-  const client = yield* Client
-  const shapes = isUnchecked ? [] : (yield* fetchShapes(client)).collections
+export const listChecked = Effect.fnUntraced(function* (isUnchecked: boolean) {
+  const shapes = isUnchecked ? [] : (yield* fetchShapes(yield* Client)).collections
   const names: Checked = new Set(
     shapes.map(({ name }) => name).filter((name) => !name.startsWith("distri--"))
   )
-  if (names.size === 0 || (yield* isOffered(client, EditDocuments))) return names
-  if (written.some((name) => names.has(name)))
-    yield* note(
-      "the nodes run an earlier release, so this command works on the stored documents, and does not check its results; upgrade the nodes, or run distri migrate first"
-    )
-  return new Set() as Checked
+  return names
 })
 
 /** Each match has only `_id` and the top-level `fields`. A missing collection is empty. */

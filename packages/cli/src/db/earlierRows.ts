@@ -4,14 +4,13 @@
  * but never that it is current: an export from before a migration can have documents of both schemas.
  */
 import { Client } from "@distri/core"
-import { isOffered } from "@distri/core/client/editing"
 import {
   type Classification,
   ClassifyRows,
   type RowForm
 } from "@distri/core/cloud/BulkEditServices"
 import type { StoredTypes } from "@distri/core/cloud/StoredTypes"
-import { equals, isObject } from "@distri/store/value/Compare"
+import { isObject } from "@distri/store/value/Compare"
 import type { Decoded } from "@distri/store/value/Json"
 import * as Packed from "@distri/store/value/Packed"
 import type { Document, Fields } from "@distri/store/value/Value"
@@ -26,7 +25,7 @@ import { type Cell, cellsOf } from "./cells.ts"
 import { applied, changesAt, leavesOf, type Path, startsWith, valueAt } from "./fieldChanges.ts"
 import * as Patching from "./patching.ts"
 import type { Row } from "./schema/conform.ts"
-import { markersOf, tagsOf, typeAt } from "./schema/fields.ts"
+import { tagsOf } from "./schema/fields.ts"
 
 interface Question {
   readonly row: Row
@@ -69,14 +68,12 @@ export const survey = Effect.fnUntraced(function* (
   if (!types || !checked.has(collection) || !(yield* listUpgraded).includes(collection))
     return toCurrent
 
-  const canAsk = yield* isOffered(yield* Client, ClassifyRows)
   const examples = new Map<string, Example>()
   const examine = Effect.fnUntraced(function* (batch: ReadonlyArray<Row>) {
     const questions = (yield* target.lookUp(batch, { asStored: true })).flatMap(
       ({ current: stored, item: row }) =>
         stored === undefined ? [] : [{ row, stored, cells: cellsFor(row, stored, types, options) }]
     )
-    if (!canAsk) return yield* refuseUnmarked(target, questions, types)
     const answers = yield* askNode(target, questions)
     const hasEdits = answers.some(({ found }) => found?.upgraded !== undefined)
     const currents = hasEdits ? yield* upgradeStored(target, questions) : []
@@ -92,10 +89,8 @@ export const survey = Effect.fnUntraced(function* (
       conversions.set(stored._id, { converted, cells })
     }
   })
-  const hasUpgrades = types.earlier.length > 0
-  const doubtful = hasUpgrades ? rows : Stream.filter(rows, mayLackDefault)
-  if (canAsk || (hasUpgrades && !assumeCurrent))
-    yield* Stream.runForEach(Patching.inBatches(Progress.ofItems(doubtful, "comparing")), examine)
+  const doubtful = types.earlier.length > 0 ? rows : Stream.filter(rows, mayLackDefault)
+  yield* Stream.runForEach(Patching.inBatches(Progress.ofItems(doubtful, "comparing")), examine)
   for (const example of examples.values()) {
     const issue = (assumeCurrent ? findContradiction : findIssue)(example, [...examples.values()])
     if (issue !== undefined) yield* refuse(example, issue)
@@ -183,27 +178,4 @@ const askNode = Effect.fnUntraced(function* (
   return replies.flatMap(
     (bytes) => (Packed.decode(bytes) as Decoded).value as ReadonlyArray<Classification>
   )
-})
-
-/** Nodes of 0.5.0 cannot say what an upgrade converts, so each change that an old row could make is in doubt. */
-const refuseUnmarked = Effect.fnUntraced(function* (
-  target: Patching.Target,
-  questions: ReadonlyArray<Question>,
-  types: StoredTypes
-) {
-  const currents = yield* upgradeStored(target, questions)
-  const markers = markersOf(types)
-  for (const [at, { cells, row }] of questions.entries()) {
-    if (markers.some(({ name, value }) => row.document[name] === value)) continue
-    const doubtful = cells.find(
-      ({ path, value }) =>
-        !equals(value, valueAt(currents[at]!, path)) &&
-        (value === undefined || typeAt(types.earlier, path[0]!).length > 0)
-    )
-    if (doubtful !== undefined)
-      yield* refuse(
-        row,
-        `${namesOf([doubtful.path])} may have a value from before an upgrade, which nodes of an earlier release cannot tell; ${ifCurrent}; otherwise upgrade one node`
-      )
-  }
 })

@@ -1,11 +1,10 @@
 /** `distri engine move`: moves a running cloud to PostgreSQL. `steps.ts` has the protocol. */
-import { obeysHold } from "@distri/core/cloud/MoveServices"
 import { withPassword } from "@distri/node/internal/postgresUrl"
 import * as Command from "effect/cli/Command"
 import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
 import { summarize } from "../Backups.ts"
-import { clientLayer, discoverViews } from "../Connection.ts"
+import { clientLayer } from "../Connection.ts"
 import { booleanFlag, textFlag } from "../Flags.ts"
 import { describe, formatBytes, note, report } from "../Output.ts"
 import { failCommand, UserError } from "../Program.ts"
@@ -97,10 +96,6 @@ export const move = Command.make(
     function* ({ cancel, dryRun, force, to }) {
       if (force && !cancel) return yield* failCommand("--force needs --cancel")
       if (dryRun && cancel) return yield* failCommand("give either --dry-run or --cancel")
-      if (!(yield* discoverViews).some(({ info }) => obeysHold(info)))
-        return yield* failCommand(
-          "no node offers a move; upgrade the nodes that run release 0.5.0 or earlier, and set DISTRI_KEY to the cloud key"
-        )
       if (dryRun) return yield* previewMove(to)
       if (!cancel) return yield* moveTo(to)
       const cancelled = yield* cancelMove(to, force)

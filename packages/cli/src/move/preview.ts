@@ -6,7 +6,7 @@ import { dedupeWith } from "effect/Array"
 import * as Effect from "effect/Effect"
 import { currentStats, hasReplied } from "../Connection.ts"
 import { formatBytes, formatNumber, plural, report } from "../Output.ts"
-import { outdatedIssue, type Status } from "./steps.ts"
+import type { Status } from "./steps.ts"
 
 /** The bytes on the server besides the content: the header and columns of a row, and its key in a B-tree. */
 const documentOverhead = 150
@@ -33,7 +33,7 @@ const section = (title: string, lines: ReadonlyArray<string>) =>
   lines.length === 0 ? [] : [`${title}:`, ...lines.map((line) => `  ${line}`)]
 
 export const preview = Effect.fnUntraced(function* (status: Status) {
-  const { held, maxScanned = scanMaxDefault, optionIssues, outdated, totals } = status
+  const { held, maxScanned = scanMaxDefault, optionIssues, totals } = status
   const { call } = yield* Client
   const nodes = (yield* currentStats).filter(hasReplied)
   const replies = yield* Effect.forEach(nodes, ({ address }) =>
@@ -64,9 +64,8 @@ export const preview = Effect.fnUntraced(function* (status: Status) {
       large.map(({ documents, name }) => `${name}: ${plural(documents, "document")}`)
     ),
     ...section("node options", optionIssues),
-    ...(outdated.length === 0 ? [] : [`the move is refused: ${outdatedIssue(outdated)}`]),
     ...(held === undefined ? [] : [`writes are held for a move to ${held.title}`])
   ]
   const json = { documents, systemDocuments, bytes, maxScanned, scans, large, optionIssues }
-  yield* report({ ...json, outdated, heldFor: held?.title }, text.join("\n"))
+  yield* report({ ...json, heldFor: held?.title }, text.join("\n"))
 })

@@ -15,7 +15,6 @@ import { GetMove, type Move, SetMove, TakeMoveCopy } from "@distri/core/cloud/Mo
 import type { LogIndex } from "@distri/store/value/LogIndex"
 import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
-import * as Schedule from "effect/Schedule"
 import type * as Stream from "effect/Stream"
 import { failCommand } from "../Program.ts"
 
@@ -44,20 +43,6 @@ const setMove = Effect.fnUntraced(function* (ifRev: LogIndex | undefined, move?:
 
 export const alreadyOnPostgres = "this cloud already runs on PostgreSQL"
 
-export const outdatedIssue = (nodes: ReadonlyArray<string>) =>
-  `these nodes would ignore the hold on writes, because they run release 0.5.0 or earlier, or have not reported their release: ${nodes.join(", ")}. Upgrade, start or remove them`
-
-/** A node that has just started needs a moment to report its release. */
-const checkedStatus = Effect.repeat(status, {
-  while: ({ outdated }): boolean => outdated.length > 0,
-  schedule: Schedule.spaced("250 millis"),
-  times: 8
-}).pipe(
-  Effect.tap(({ outdated }) =>
-    outdated.length === 0 ? Effect.void : failCommand(outdatedIssue(outdated))
-  )
-)
-
 const requireSame = (held: Move | undefined, { destination }: Destination<unknown>) =>
   held === undefined || held.destination === destination
     ? Effect.void
@@ -69,7 +54,7 @@ const requireSame = (held: Move | undefined, { destination }: Destination<unknow
 const awaitQuiet = Effect.gen(function* () {
   let before: number | undefined
   for (let round = 0; round < 20; round += 1) {
-    const { version } = yield* checkedStatus
+    const { version } = yield* status
     if (version === before) return
     before = version
     yield* Effect.sleep("250 millis")
@@ -88,7 +73,6 @@ export const move = Effect.fnUntraced(function* <A>(
   if (isOnPostgres) return yield* failCommand(alreadyOnPostgres)
   yield* requireSame(earlier, to)
   if (earlier !== undefined && earlier.id === (yield* to.logId)) return undefined
-  yield* checkedStatus
   yield* to.lock
   const id = yield* (yield* SecureRandom.SecureRandom).ulid
   const record = { id, destination: to.destination, title: to.title }
@@ -103,7 +87,7 @@ export const move = Effect.fnUntraced(function* <A>(
     const sealed = yield* setMove(rev, { ...record, isSealed: true })
     yield* onStep(`copying to ${to.title}`)
     const copied = yield* to.copy((yield* Client).stream(TakeMoveCopy, undefined), id)
-    if ((yield* checkedStatus).held?.rev !== sealed)
+    if ((yield* status).held?.rev !== sealed)
       return yield* failCommand("another command has ended the hold")
     return copied
   })

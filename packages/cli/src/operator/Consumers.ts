@@ -1,5 +1,5 @@
 /** `distri consumers`: shows and steers the consumers of topics. */
-import { Client, ServiceNotFound } from "@distri/core"
+import { Client } from "@distri/core"
 import {
   type ConsumerStatus,
   ListConsumers,
@@ -22,15 +22,6 @@ import {
 import { failCommand } from "../Program.ts"
 import * as Operator from "./Operator.ts"
 
-const explainErrors = <A, E, R>(command: Effect.Effect<A, E, R>) =>
-  Operator.explainErrors(
-    Effect.tapError(command, (error) =>
-      error instanceof ServiceNotFound
-        ? failCommand("the nodes run a release of Distri that has no topics; upgrade one")
-        : Effect.void
-    )
-  )
-
 const list = Client.use(({ call }) => call(ListConsumers, undefined))
 
 /** Fails with the most similar name if the cloud has no such consumer. */
@@ -45,12 +36,15 @@ const consumerArgument = argument("CONSUMER", "The names of the topic and the co
 const skip = Command.make(
   "skip",
   { consumer: consumerArgument, event: argument("EVENT", "The id of the consumer's next event") },
-  Effect.fnUntraced(function* ({ consumer, event }) {
-    yield* find(consumer)
-    const request = { action: "skip", consumer, event } as const
-    yield* (yield* Client).call(SteerConsumer, request)
-    yield* report(request, `${consumer} has skipped ${event}`)
-  }, explainErrors)
+  Effect.fnUntraced(
+    function* ({ consumer, event }) {
+      yield* find(consumer)
+      const request = { action: "skip", consumer, event } as const
+      yield* (yield* Client).call(SteerConsumer, request)
+      yield* report(request, `${consumer} has skipped ${event}`)
+    },
+    (command) => Operator.explainErrors(command)
+  )
 ).pipe(
   describe(
     "Skips a consumer's next event. This cannot be undone; distri consumers --json shows the event",
@@ -64,16 +58,19 @@ const forget = Command.make(
     consumer: consumerArgument,
     yes: booleanFlag("yes", "Confirms that the consumer's unprocessed events may be deleted")
   },
-  Effect.fnUntraced(function* ({ consumer, yes }) {
-    const { backlog } = yield* find(consumer)
-    if (backlog > 0 && !yes)
-      return yield* failCommand(
-        `${consumer} would miss ${plural(backlog, "event")}; confirm with --yes`
-      )
-    const request = { action: "forget", consumer } as const
-    yield* (yield* Client).call(SteerConsumer, request)
-    yield* report(request, `forgot ${consumer}`)
-  }, explainErrors)
+  Effect.fnUntraced(
+    function* ({ consumer, yes }) {
+      const { backlog } = yield* find(consumer)
+      if (backlog > 0 && !yes)
+        return yield* failCommand(
+          `${consumer} would miss ${plural(backlog, "event")}; confirm with --yes`
+        )
+      const request = { action: "forget", consumer } as const
+      yield* (yield* Client).call(SteerConsumer, request)
+      yield* report(request, `forgot ${consumer}`)
+    },
+    (command) => Operator.explainErrors(command)
+  )
 ).pipe(
   describe(
     "Stops retaining events for a consumer that was removed from the program. Retention resumes if a node runs the consumer again",
@@ -103,12 +100,15 @@ const hintsOf = ({ consumer, failure, next, state }: ConsumerStatus) => {
 export const consumers = Command.make(
   "consumers",
   {},
-  Effect.fnUntraced(function* () {
-    const all = yield* list
-    if (all.length === 0) return yield* note("there are no consumers")
-    yield* reportAll(all, columns)
-    yield* Operator.noteHints(all.flatMap(hintsOf))
-  }, explainErrors)
+  Effect.fnUntraced(
+    function* () {
+      const all = yield* list
+      if (all.length === 0) return yield* note("there are no consumers")
+      yield* reportAll(all, columns)
+      yield* Operator.noteHints(all.flatMap(hintsOf))
+    },
+    (command) => Operator.explainErrors(command)
+  )
 ).pipe(
   describe(
     "Inspects and manages topic consumers. Without a subcommand, lists them; LAG is the age of the next event. Requires the cloud key, if the cloud has one",

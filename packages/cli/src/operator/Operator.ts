@@ -1,12 +1,5 @@
 /** What `distri workflows` and `distri queues` share: their calls, flags, lists, and actions on many items. */
-import {
-  ActionRefused,
-  Client,
-  NotAuthorized,
-  ServiceNotFound,
-  SummarizeWork,
-  WorkNotFound
-} from "@distri/core"
+import { ActionRefused, Client, NotAuthorized, SummarizeWork, WorkNotFound } from "@distri/core"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
@@ -33,10 +26,6 @@ export const explainErrors = <A, E, R>(
   names: { readonly workflow?: string | undefined; readonly queue?: string } = {}
 ) =>
   Effect.tapError(command, (error) => {
-    if (error instanceof ServiceNotFound)
-      return failCommand(
-        "the nodes run a release of Distri that cannot show workflows and queues; upgrade one that is a runner"
-      )
     if (error instanceof NotAuthorized)
       return failCommand(
         `${error.reason}; if the cloud has a key, DISTRI_KEY must name it, and not a client key`

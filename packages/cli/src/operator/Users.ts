@@ -1,7 +1,6 @@
 /** `distri users`: finds accounts, bans users, logs them out, and shows the mails of development. */
 import { Client, ServiceNotFound } from "@distri/core"
 import {
-  absenceOf,
   BanUser,
   DescribeUser,
   detailsMax,
@@ -9,7 +8,8 @@ import {
   ListUsers,
   LogOutUser,
   type UserDetails,
-  type UserSummary
+  type UserSummary,
+  noAccounts
 } from "@distri/core/cloud/UserServices"
 import * as Command from "effect/cli/Command"
 import * as Effect from "effect/Effect"
@@ -33,7 +33,7 @@ import * as Operator from "./Operator.ts"
 const explainErrors = <A, E, R>(command: Effect.Effect<A, E, R>) =>
   Operator.explainErrors(
     Effect.tapError(command, (error) =>
-      error instanceof ServiceNotFound ? failCommand(absenceOf(error).message) : Effect.void
+      error instanceof ServiceNotFound ? failCommand(noAccounts) : Effect.void
     )
   )
 

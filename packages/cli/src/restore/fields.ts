@@ -3,7 +3,7 @@ import { Backup, Client } from "@distri/core"
 import type { Document } from "@distri/store/value/Value"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
-import { listCheckedForUpdate } from "../db/byFilter.ts"
+import { listChecked } from "../db/dataPath.ts"
 import { announce } from "../db/checks.ts"
 import {
   applied,
@@ -39,7 +39,7 @@ export const restore = Effect.fnUntraced(function* (
     return yield* failCommand(
       `a field of ${name} could bring back revoked access, so nothing was restored; add --restore-access to restore it anyway`
     )
-  const target = yield* Patching.open(yield* listCheckedForUpdate(name, options.unchecked), name)
+  const target = yield* Patching.open(yield* listChecked(options.unchecked), name)
   const source = { ...stored, documents: target.upgrade(name, stored.documents) }
   if (target.checked.has(name)) yield* checkWriter(name, options.filter, source.documents)
   const paths = fields.map((field) => field.split("."))

@@ -65,10 +65,7 @@ export const restore = Effect.fnUntraced(function* (
   const [references, upgrade] = [yield* listReferences, yield* Upgrading.make]
   const all = stored.map((each) => ({ ...each, documents: upgrade(each.name, each.documents) }))
   const selected = all.filter(({ name }) => named.length === 0 || named.includes(name))
-  const checked = yield* listChecked(
-    selected.map(({ name }) => name),
-    options.unchecked
-  )
+  const checked = yield* listChecked(options.unchecked)
   // Among several collections, a field may be meant for only some.
   if (selected.length === 1 && checked.has(selected[0]!.name))
     yield* checkWriter(selected[0]!.name, options.filter, selected[0]!.documents)

@@ -49,7 +49,7 @@ export const restore = Effect.fnUntraced(function* (given: Sources, options: Opt
       `the cloud already has documents in ${occupied.join(", ")}, so nothing was restored; choose whether to keep or replace documents with the same id, or to drop the collections first (--on-conflict keep, --on-conflict replace, --drop)`
     )
   const isExact = all && occupied.length === 0
-  const checked: Checked = isExact ? new Set() : yield* listChecked(names, options.unchecked)
+  const checked: Checked = isExact ? new Set() : yield* listChecked(options.unchecked)
   const { advice, last, sources } = yield* besideTriggers(checked, given, options)
   const check = Effect.gen(function* () {
     if (!isExact && !options.restoreAccess)

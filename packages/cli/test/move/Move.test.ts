@@ -1,22 +1,16 @@
 /** The hold on writes, and the steps of `distri engine move`, with a destination in memory. */
 // @module-tag long
 import { Backup, Client, Collection, Disk, TakeBackup } from "@distri/core"
-import { Extension } from "@distri/core/cloud/Extension"
 import { Execute } from "@distri/core/database/protocol/DocumentServices"
-import { NodeTable, type NodeView } from "@distri/core/nodes/NodeTable"
-import { NodeId, UpdateInfo } from "@distri/core/rpc/UpdateInfo"
 import { GetMove, SetMove, TakeMoveCopy } from "@distri/core/cloud/MoveServices"
 import { assert } from "@effect/vitest"
-import * as Array from "effect/Array"
 import * as Clock from "effect/Clock"
 import * as Deferred from "effect/Deferred"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
-import * as Layer from "effect/Layer"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
-import * as SubscriptionRef from "effect/SubscriptionRef"
 import * as Mutations from "../../../core/test/functions/mutations.ts"
 import { clientAs, cloudKey, keyOf, nothing } from "../../../harness/callers.ts"
 import { address, Base, startClient, startNode } from "../../../harness/cloud.ts"
@@ -161,32 +155,6 @@ test(
     assert.strictEqual(yield* stored.count(), 1)
   },
   { size: 3 }
-)
-
-simulated("[PG102] a node of an earlier release prevents a move, and cancels a running one", () =>
-  Effect.gen(function* () {
-    let table!: NodeTable["Service"]
-    const expose = Layer.effectDiscard(NodeTable.useSync((own) => (table = own)))
-    yield* Effect.provideService(startNode(7401, [], { collections: [Items] }), Extension, expose)
-    const withClient = Effect.provideService(Client, yield* startClient([7401]))
-    const join = Effect.suspend(() => {
-      const [{ info }] = [...SubscriptionRef.getUnsafe(table.nodes).values()] as [NodeView]
-      const services = info.services.filter(({ name }) => name !== GetMove._tag)
-      const old = { node: NodeId.make("old"), address: address(7402), services }
-      const report = (seq: number) =>
-        Effect.delay(table.report(new UpdateInfo({ ...info, ...old, seq })), 100)
-      const later = Effect.forEach(Array.range(2, 100), report)
-      return Effect.andThen(report(1), Effect.forkDetach(later))
-    })
-
-    const target = inMemory()
-    const during = yield* withClient(outcomeOf(move(target, beforeCopy(join))))
-    assert.match(during, /0\.5\.0.*: old\..*\nThe move is cancelled/)
-    const { version } = yield* withClient(Steps.status)
-    assert.match(yield* withClient(outcomeOf(move(target))), /0\.5\.0.*: old\./)
-    assert.strictEqual((yield* withClient(Steps.status)).version, version)
-    assert.deepStrictEqual([yield* withClient(write("a")), yield* target.ids], ["ok", undefined])
-  }).pipe(Effect.scoped, Effect.provide(Base))
 )
 
 test("[PG103] a move is killed before and after each of its messages", function* () {

@@ -27,7 +27,7 @@ export interface GatheredFailures {
   /** The nodes whose failures are missing. `reason` completes a sentence that begins with the node's name. */
   readonly missing: ReadonlyArray<{
     readonly node: string
-    readonly cause: "silent" | "tooOld" | "refused"
+    readonly cause: "silent" | "refused"
     readonly reason: string
   }>
 }
@@ -48,11 +48,9 @@ export const gatherFailures = Effect.fnUntraced(function* (
       { ...filter, after: cursors.get(node) },
       { node: Address.make(address), timeout: "3 seconds" }
     )
-  const replies = yield* Effect.forEach(
-    asked,
-    (info) => Effect.result(isTooOld(info) ? Effect.fail(undefined) : ask(info)),
-    { concurrency: 32 }
-  )
+  const replies = yield* Effect.forEach(asked, (info) => Effect.result(ask(info)), {
+    concurrency: 32
+  })
   const failures: Array<Failure> = []
   const answered: Array<GatheredFailures["answered"][number]> = []
   const missing: Array<GatheredFailures["missing"][number]> = []
@@ -74,16 +72,7 @@ export const gatherFailures = Effect.fnUntraced(function* (
   return gathered
 })
 
-/** Such a node is not called, because it would count a refusal. One that has just begun to start lists no services. */
-const isTooOld = ({ services }: UpdateInfo) =>
-  services.length > 0 && !services.some(({ name }) => name === ListFailures._tag)
-
-const explain = (error: CallError | undefined) => {
-  if (error === undefined || error._tag === "ServiceNotFound")
-    return {
-      cause: "tooOld",
-      reason: "runs a release that keeps no failures; read its log, or upgrade it"
-    } as const
+const explain = (error: CallError) => {
   if (error._tag === "NotAuthorized")
     return {
       cause: "refused",

@@ -6,7 +6,6 @@
  */
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Schema from "effect/Schema"
-import type { ServiceNotFound } from "../rpc/RpcError.ts"
 import * as Service from "../rpc/Service.ts"
 import { requireCloudKey } from "./AccessServices.ts"
 import { ActionRefused } from "./workflows/WorkflowServices.ts"
@@ -171,15 +170,6 @@ export class UserServices extends RpcGroup.make(
   KeepSession
 ) {}
 
-/** Why no node offers one of these services, and the cure. Every release with accounts offers `AuthIdentify`. */
-export const absenceOf = ({ offered }: ServiceNotFound) =>
-  offered.includes("distri/AuthIdentify")
-    ? ({
-        code: "NodesTooOld",
-        message: "the nodes run a release of Distri that cannot show accounts; upgrade one"
-      } as const)
-    : ({
-        code: "NoAccounts",
-        message:
-          "this program has no accounts; to add them, give App.make the option accounts: BetterAuth.make(Me, { ... })"
-      } as const)
+/** Why no node offers these services. */
+export const noAccounts =
+  "this program has no accounts; to add them, give App.make the option accounts: BetterAuth.make(Me, { ... })"

@@ -60,7 +60,7 @@ export interface ServiceRow {
   readonly versions: number
   /** Completed calls per second, on all nodes together. */
   readonly calls: Series
-  /** Calls per second that ended in an error, typed or not. Nodes of earlier releases report none. */
+  /** Calls per second that ended in an error, typed or not. */
   readonly errors: Series
   /** Whether a handler has died or missed its deadline since the previous poll. */
   readonly isFailing: boolean
@@ -125,8 +125,6 @@ export interface Overview {
   readonly database: (typeof Diagnosis.successSchema.Type)["database"]
   /** Undefined without continuous backup. */
   readonly archive: typeof StorageStats.successSchema.Type | undefined
-  /** Whether some latencies cover a node's whole uptime, as nodes of earlier releases report them. */
-  readonly hasLifetimeLatencies: boolean
   readonly nodes: ReadonlyArray<NodeRow>
   /** Those of the nodes that answered this poll. */
   readonly threadPools: ReadonlyArray<ThreadPoolRow>
@@ -172,7 +170,7 @@ export interface Usage {
     readonly service: string | undefined
     readonly subscriptions: number | undefined
   }>
-  /** The nodes that have not said: they are silent or older, or tell only the operator. */
+  /** The nodes that have not said: they are silent, or tell only the operator. */
   readonly unknownNodes: ReadonlyArray<string>
 }
 

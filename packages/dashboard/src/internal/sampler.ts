@@ -88,27 +88,19 @@ const poll = Effect.fnUntraced(function* ({ call, nodes }: Client["Service"]) {
   const fetchStats = (info: UpdateInfo): Effect.Effect<Reply, Error> => {
     const options = { node: Address.make(info.address), timeout } as const
     const offers = (service: string) => info.services.some(({ name }) => name === service)
-    if (!offers(DetailedStats._tag))
-      return Effect.map(call(StatsService, undefined, options), (stats) => ({ stats }))
     const calls = {
       detailed: call(DetailedStats, undefined, options),
       kinds: fetchKinds(call, info),
-      extras: offers(DashboardStats._tag)
-        ? call(DashboardStats, undefined, options)
-        : Effect.undefined,
-      servers: offers(EngineStats._tag) ? call(EngineStats, undefined, options) : Effect.undefined,
-      replica: offers(ReplicaStats._tag)
-        ? call(ReplicaStats, undefined, options)
-        : Effect.undefined,
+      extras: call(DashboardStats, undefined, options),
+      servers: call(EngineStats, undefined, options),
+      replica: call(ReplicaStats, undefined, options),
       storage: offers(StorageStats._tag)
         ? call(StorageStats, undefined, options)
         : Effect.undefined,
       diagnosis: offers(Diagnosis._tag) ? call(Diagnosis, undefined, options) : Effect.undefined,
       threadPools: hasThreads(info) ? call(ThreadStats, undefined, options) : Effect.undefined,
-      missingIndexes: offers(MissingIndexes._tag)
-        ? call(MissingIndexes, {}, options)
-        : Effect.undefined,
-      indexes: offers(IndexStats._tag) ? call(IndexStats, undefined, options) : Effect.undefined
+      missingIndexes: call(MissingIndexes, {}, options),
+      indexes: call(IndexStats, undefined, options)
     }
     return Effect.map(
       Effect.all(calls, { concurrency: "unbounded" }),

@@ -54,15 +54,14 @@ export const openServices: OpenPage = (closed) => {
       const back = link("All services", href(["services"], { as }))
       if (service === undefined) return [empty(`No node offers the service "${name}".`, back)]
       return [
-        serviceSection(status, service, back),
+        serviceSection(service, back),
         !service.isBuiltIn && callSection(status, service, formOf(name), readShapes, as)
       ]
     }
   }
 }
 
-const latencyHint = ({ hasLifetimeLatencies }: Status) =>
-  `latency of the slowest node, ${hasLifetimeLatencies ? "since it started" : "last minute"}`
+const latencyHint = "latency of the slowest node, last minute"
 
 const listSection = (status: Status, filter: { text: string }, as: string | undefined) => {
   const { services } = status
@@ -89,7 +88,7 @@ const listSection = (status: Status, filter: { text: string }, as: string | unde
   return section(
     "services",
     "Request rates and latency",
-    latencyHint(status),
+    latencyHint,
     as && h("p", {}, "Choose a service to call as ", h("b", {}, as), "."),
     (own.length > unfilteredMax || filter.text !== "") &&
       h("input", {
@@ -146,14 +145,14 @@ const row = (service: ServiceRow, scale: number, as: string | undefined) => {
 const errorTotalsOf = ({ errorTotals }: ServiceRow) =>
   errorTotals.map(([type, count]) => `${number(count)} ${type}`).join(", ")
 
-const serviceSection = (status: Status, service: ServiceRow, back: View) => {
+const serviceSection = (service: ServiceRow, back: View) => {
   const { calls, errors, isFailing, name, p50Ms, p99Ms } = service
   const scale = scaleOf([calls], scaleTopMin)
   const totals = errorTotalsOf(service)
   return section(
     "service",
     name,
-    latencyHint(status),
+    latencyHint,
     h(
       "div",
       { class: "tools" },

@@ -36,7 +36,7 @@ export const usageSection = ({ services }: Status, { error, value }: Reading<Usa
       h(
         "p",
         { class: "muted" },
-        `No figures from ${list(unknownNodes)}. A node gives them only to a dashboard whose client has the option operator, and only if its release is newer than 0.2.0.`
+        `No figures from ${list(unknownNodes)}. A node gives them only to a dashboard whose client has the option operator.`
       )
   )
 }

@@ -95,7 +95,9 @@ const overTcp: Send = (address, bytes, onData, onClose) => {
 
 const overWebSocket: Send = (url, bytes, onData, onClose) => {
   const socket = new WebSocket(url + path, subprotocol)
-  socket.on("message", onData).on("error", onClose).on("close", onClose)
+  // The greeting is a text message.
+  socket.on("message", (data: Buffer, isBinary) => isBinary && onData(data))
+  socket.on("error", onClose).on("close", onClose)
   socket.on("open", () => {
     for (let at = 0; at < bytes.length; at += messageBytesMax)
       socket.send(bytes.subarray(at, at + messageBytesMax))

@@ -199,10 +199,6 @@ export class Oracle {
       Effect.provideService(Client, client),
       Effect.exit,
       Effect.flatMap((exit) => {
-        if (Exit.isSuccess(exit) && mayListViolations(exit.value))
-          this.notes.add(
-            `"${name}" returned a list, which passes. If it contains violations, return list.length === 0; otherwise return nothing`
-          )
         const how = Exit.isSuccess(exit)
           ? judgeResult(exit.value)
           : `fails: ${describeCause(exit.cause)}`
@@ -218,7 +214,7 @@ const failIfAny = (problem: Pick<Violation, "detail" | "rule"> | undefined) =>
 
 const stateOf = (node: Machine) => databaseOf(node).host!.current()
 
-/** It cannot be told from the results of an `Effect.forEach`, with which programs of 0.1.0 pass. */
+/** An `Effect.forEach` over assertions returns only `undefined` or `true`. */
 const mayListViolations = (value: unknown) =>
   Array.isArray(value) && value.some((each) => each !== undefined && each !== true)
 
@@ -227,5 +223,8 @@ const judgeResult = (value: unknown): string | undefined => {
   if (value === false) return "is false"
   if (typeof value === "string") return `returned ${show(value)}; to pass, return true or nothing`
   const no = Verdict.refusalOf(value, /* emptyListPasses */ true)
-  return no && `returned ${no.what}; ${no.cure}`
+  if (no !== undefined) return `returned ${no.what}; ${no.cure}`
+  return mayListViolations(value)
+    ? `returned the list ${show(value)}. If it contains violations, return list.length === 0; otherwise return nothing`
+    : undefined
 }

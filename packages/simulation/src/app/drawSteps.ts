@@ -1,9 +1,4 @@
-/**
- * Draws the steps of a run, each after the last has ended: calls one by one, and now and then a burst.
- *
- * Tests pin their seeds. So for a program without sign-ups, a seed draws as it does in release 0.2.0, and
- * its repeats come at the end.
- */
+/** Draws the steps of a run, each after the last has ended: calls one by one, and now and then a burst. */
 import * as Service from "@distri/core/rpc/Service"
 import type { Fault } from "../program/Fault.ts"
 import { drawFaults } from "../program/FaultPlan.ts"

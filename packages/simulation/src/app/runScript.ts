@@ -19,7 +19,7 @@ import { Calls, obstacleOf, type OnEnd, returnsData } from "./Calls.ts"
 import type { App, CheckOptions, SetupAsUsers } from "./CheckOptions.ts"
 import * as Coverage from "./Coverage.ts"
 import { databaseOf, servicesOf, userSchemasOf } from "./declared.ts"
-import { judgeError, layerReportingDefects, reusesKey } from "./defects.ts"
+import { judgeError, layerReportingDefects } from "./defects.ts"
 import { Director } from "./Director.ts"
 import { drawSteps } from "./drawSteps.ts"
 import { type Access, ofRules } from "./exposures/Exposure.ts"
@@ -123,8 +123,6 @@ class Run extends Director {
     report: (violation) => this.report(violation)
   })
   private readonly watch: Watch
-  /** A note for each service that has reused the key of a workflow. */
-  private readonly sharedKeys = new Map<string, string>()
   private readonly warnings: Record<string, string> = {}
   private calls: Calls | undefined
   private accounts: Accounts | undefined
@@ -162,7 +160,7 @@ class Run extends Director {
       (report): Effect.Effect<Outcome, InvalidRun> => {
         if (this.problem !== undefined) return new InvalidRun({ problem: this.problem })
         const coverage = Coverage.merge(this.coverage, this.memory.hints)
-        const notes = [...this.notes, ...this.unrun.notes, ...this.sharedKeys.values()]
+        const notes = [...this.notes, ...this.unrun.notes]
         // Real I/O explains whatever else went wrong.
         const { violations } = report
         const first =
@@ -236,10 +234,6 @@ class Run extends Director {
   }
 
   private readonly report = (violation: Violation): void => {
-    const { detail, subject } = violation
-    // Up to 0.2.0 that was no defect, and a program that has passed must go on passing.
-    if (reusesKey(violation) && !this.isClosed)
-      return void this.sharedKeys.set(subject, detail.split("\n")[0]!)
     this.violation ??= violation
     this.world.recordViolation(violation.rule, violation.detail)
   };
@@ -334,8 +328,7 @@ class Run extends Director {
       this.count(Coverage.ofEmptyResult(name))
     if (failure === undefined || this.steps.some(hasFaults)) return
     const violation = judgeError(service, failure.error, this.options.mayWait ?? [])
-    const isNoted = violation?.rule === "Defect" && this.sharedKeys.has(name)
-    if (violation !== undefined && !isNoted) this.report(violation)
+    if (violation !== undefined) this.report(violation)
   }
 
   /** Enters all services into the coverage, so that it names those that are never called too. */

@@ -101,8 +101,8 @@ export class SimStream {
     this.send(undefined)
   }
 
-  /** Fails the blocked writer and later writes. `_error` is ignored, and stays for compatibility. */
-  stopSending(_error?: Socket.SocketError): void {
+  /** Fails the blocked writer and later writes. */
+  stopSending(): void {
     if (this.hasStoppedSending) return
     this.hasStoppedSending = true
     this.wakeWriter(Effect.fail(closedError))

@@ -280,6 +280,7 @@ describe("Sim.check", () => {
         [() => Effect.succeed(db(Carts).count({})), "returned an Effect that was not yielded"],
         [() => db(Carts).get("a"), "returned Option.none"],
         [() => Effect.succeed([true, false]), "returned a list with false"],
+        [() => Effect.succeed([{ _id: "a" }]), "returned the list"],
         [() => "too few", `returned "too few"`],
         [async () => true, "returned a promise"]
       ] as const) {
@@ -291,11 +292,10 @@ describe("Sim.check", () => {
         nothing: () => {},
         document: () => Effect.succeedSome({ _id: "a" }),
         "each of none": () => Effect.forEach([], Effect.succeed),
-        offenders: () => Effect.succeed([{ _id: "a" }])
+        "each of some": () => Effect.forEach([1, 2], () => Effect.void)
       }
       const outcome = yield* runScript(shop(), { invariants }, replay)
       assert.isUndefined(outcome.finding)
-      assert.match(outcome.notes!.join("\n"), /^"offenders" returned a list, which passes.*$/)
     })
   )
 

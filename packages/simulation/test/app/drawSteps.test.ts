@@ -1,6 +1,5 @@
 /** What a seed draws for a program without sign-ups, if each call succeeds and stores nothing. */
 import { assert, it } from "@effect/vitest"
-import { createHash } from "node:crypto"
 import { drawSteps } from "../../src/app/drawSteps.ts"
 import { Memory } from "../../src/app/Memory.ts"
 import { callsOf } from "../../src/app/Script.ts"
@@ -21,9 +20,6 @@ const stepsOf = (seed: number, nodes: number) => {
   return steps
 }
 
-const digestOf = (steps: unknown) =>
-  createHash("sha256").update(JSON.stringify(steps)).digest("hex").slice(0, 16)
-
 it("[SIM65] repeats each kind of write at the end of a seed without sign-ups", () => {
   const calls = stepsOf(2, 1).flatMap(callsOf)
   const texts = calls.map(({ call, payload, user }) => JSON.stringify([call, payload, user]))
@@ -32,9 +28,4 @@ it("[SIM65] repeats each kind of write at the end of a seed without sign-ups", (
     ["Open", "Add", "Touch"]
   )
   assert.includeMembers(texts.slice(0, -3), texts.slice(-3))
-})
-
-it("[SIM65] draws before those repeats what release 0.2.0 has drawn", () => {
-  const digests = [stepsOf(1, 3), stepsOf(2, 1)].map((steps) => digestOf(steps.slice(0, -3)))
-  assert.deepStrictEqual(digests, ["638f687288933fd7", "1fd628367862a9d3"])
 })

@@ -3,11 +3,6 @@
  *
  * The hold is one document in a system collection. While the collection exists, nodes append no other writes. Once the
  * document is *sealed*, `apply` also refuses the writes that were already on their way.
- *
- * **Gotchas**
- *
- * Release 0.5.0 would apply an entry that the seal has refused. So the seal follows the hold only when the log is quiet,
- * and after a cancelled move the log normally has no such entry.
  */
 import type { Operation } from "../command/Command.ts"
 import { isSameIndex } from "../state/definitions.ts"

@@ -31,12 +31,6 @@ export const tagsOf = (type: StoredType) =>
     return value === undefined ? [] : [{ name, value }]
   })
 
-/** The tags that no earlier schema is known to have. */
-export const markersOf = ({ current, earlier }: StoredTypes) =>
-  tagsOf(current).filter(({ name, value }) =>
-    typeAt(objectsOf(earlier), name).every(({ literal }) => (literal ?? value) !== value)
-  )
-
 /** The names of the tags that some earlier schema lacks, or has with another value. */
 export const versionTagsOf = ({ current, earlier }: StoredTypes) =>
   tagsOf(current)

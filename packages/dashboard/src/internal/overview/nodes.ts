@@ -17,16 +17,14 @@ import type { Level, Metric, NodeRow } from "../api.ts"
 type Extras = typeof DashboardStats.successSchema.Type & typeof IndexStats.successSchema.Type
 export type ErrorCount = Extras["errors"][number]
 
-/** A node of an earlier release replies with `stats` only. */
-export type Reply = Partial<Stats.Detailed & Extras> & {
-  readonly stats: Stats.Stats
-  readonly servers?: EngineServers | null | undefined
-  readonly replica?: typeof ReplicaStats.successSchema.Type | undefined
+export interface Reply extends Stats.Detailed, Extras {
+  readonly servers: EngineServers | null
+  readonly replica: typeof ReplicaStats.successSchema.Type
   readonly storage?: typeof StorageStats.successSchema.Type | undefined
   readonly diagnosis?: Pick<typeof Diagnosis.successSchema.Type, "database"> | undefined
-  readonly missingIndexes?: ReadonlyArray<MissingIndex> | undefined
+  readonly missingIndexes: ReadonlyArray<MissingIndex>
   readonly threadPools?: ReadonlyArray<PoolStats> | undefined
-  readonly kinds?: ReadonlyArray<ServiceKind> | undefined
+  readonly kinds: ReadonlyArray<ServiceKind>
 }
 
 export interface Sample {
@@ -154,7 +152,7 @@ const noAnswerText = (lastReply: Reply | undefined, silentForMs: number) =>
 
 type Counters = Readonly<Record<string, number>>
 
-const increasedCounters = (before: Counters = {}, now: Counters = {}) =>
+const increasedCounters = (before: Counters, now: Counters) =>
   Object.keys(now).filter((name) => now[name]! > (before[name] ?? 0))
 
 const refusalReasons = (before: Reply, now: Reply) => {

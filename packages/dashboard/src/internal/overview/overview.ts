@@ -81,7 +81,7 @@ export const step = (previous: State | undefined, poll: Poll): State => {
   const overview: Overview = {
     atMs,
     sinceMs: previousOverview?.sinceMs ?? atMs,
-    cluster: replies.find(({ cluster }) => cluster)?.cluster ?? previousOverview?.cluster,
+    cluster: replies[0]?.cluster ?? previousOverview?.cluster,
     verdict,
     verdictHistory: [...(previousOverview?.verdictHistory ?? []), verdict.level].slice(
       -historyLength
@@ -96,12 +96,11 @@ export const step = (previous: State | undefined, poll: Poll): State => {
     servers: engine?.servers,
     database,
     archive: archiveOf(replies, leader),
-    hasLifetimeLatencies: replies.some(({ latencies }) => latencies === undefined),
     nodes: nodes.map(({ row }) => row),
     threadPools: nodes.flatMap(threadPoolRows),
     services: serviceRows(previousOverview, nodes),
     collections: collectionRows(previousOverview, mostUpToDate, atMs),
-    builds: replies.toSorted(byVersion).find(({ builds }) => builds)?.builds ?? [],
+    builds: replies.toSorted(byVersion)[0]?.builds ?? [],
     slowQueries: slowQueryRows(nodes),
     work,
     events: previous ? eventsOf(previous, facts, verdict) : []

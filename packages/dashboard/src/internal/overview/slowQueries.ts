@@ -11,7 +11,7 @@ export const slowQueryRows = (nodes: ReadonlyArray<TrackedNode>): ReadonlyArray<
   const reported = nodes.flatMap((node) =>
     isSilent(node)
       ? []
-      : (node.lastReply!.slowQueries ?? []).map((query) => ({ ...query, node: node.row.name }))
+      : node.lastReply!.slowQueries.map((query) => ({ ...query, node: node.row.name }))
   )
   return Object.values(groupBy(reported, ({ collection, shape }) => `${collection} ${shape}`))
     .map((group): SlowQueryRow => {

@@ -26,7 +26,7 @@ const errorsByService = memoize(
 )
 
 const errorsOf = (reply: Reply | undefined, service: string): ReadonlyArray<ErrorCount> =>
-  (reply?.errors && errorsByService(reply.errors).get(service)) ?? []
+  (reply && errorsByService(reply.errors).get(service)) ?? []
 
 const total = (errors: ReadonlyArray<ErrorCount>) => sum(errors.map(({ count }) => count)) ?? 0
 
@@ -38,7 +38,7 @@ const errorColumns = (
   nodes: ReadonlyArray<TrackedNode>,
   service: string
 ): Pick<ServiceRow, "errors" | "errorTotals" | "isFailing"> => {
-  const reporting = nodes.filter(({ reply }) => reply?.errors !== undefined)
+  const reporting = nodes.filter(({ reply }) => reply !== undefined)
   const rateOf = (isCounted: (error: ErrorCount) => boolean) =>
     sum(
       reporting.map(({ rate }) =>
@@ -74,10 +74,7 @@ export const serviceRows = (
   const repliedThisPoll = nodes.filter(({ reply }) => reply !== undefined)
   return Array.from(new Set(names), (name) => {
     const completedCalls = ({ stats }: Reply) => findByName(stats.services, name)?.completed ?? 0
-    // A node of an earlier release sends no recent `latencies`, so fall back to those of its whole uptime.
-    const latencies = repliedThisPoll.map(({ reply }) =>
-      findByName(reply!.latencies ?? reply!.stats.services, name)
-    )
+    const latencies = repliedThisPoll.map(({ reply }) => findByName(reply!.latencies, name))
     const fingerprints = repliedThisPoll.flatMap(
       ({ info }) => findByName(info.services, name)?.fingerprint ?? []
     )

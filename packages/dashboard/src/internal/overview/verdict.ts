@@ -103,9 +103,7 @@ function* storageProblems({ nodes }: Facts) {
 const namedIndexesMax = 5
 
 function* indexProblems({ nodes }: Facts) {
-  const missing = nodes.flatMap((node) =>
-    isSilent(node) ? [] : (node.lastReply!.missingIndexes ?? [])
-  )
+  const missing = nodes.flatMap((node) => (isSilent(node) ? [] : node.lastReply!.missingIndexes))
   const sentences = [...new Set(missing.map(describeMissing))]
   if (sentences.length === 0) return
   const more = sentences.length > namedIndexesMax ? ["See the node logs for more."] : []

@@ -61,17 +61,9 @@ const namedUser = Effect.fnUntraced(function* (
     badRequest(`user: ${issue}; ${advice}`)
   )
   if (!hasId(user)) return yield* Effect.fail(badRequest(`user: ${advice}`))
-  yield* call(NoteCallAs, { service, user: user.id }).pipe(
-    Effect.catchTag("ServiceNotFound", () => Effect.fail(cannotLog))
-  )
+  yield* call(NoteCallAs, { service, user: user.id })
   return user
 })
-
-const cannotLog = new Problem(
-  501,
-  "the nodes run a release of Distri that cannot log a call as a user; upgrade one",
-  { code: "NodesTooOld" }
-)
 
 /** Each problem keeps the status and the code that the gateway would give it. */
 const explain = (error: CallError) => {

@@ -6,13 +6,13 @@
  */
 import type { Client } from "@distri/core/client/Client"
 import {
-  absenceOf,
   AccountNotFound,
   BanUser,
   DescribeUser,
   ListMails,
   ListUsers,
-  LogOutUser
+  LogOutUser,
+  noAccounts
 } from "@distri/core/cloud/UserServices"
 import { ServiceNotFound } from "@distri/core/rpc/RpcError"
 import { badRequest, type Exchange, Problem, queryDecoder, type Route } from "@distri/gateway/Http"
@@ -22,14 +22,13 @@ import { type Allowed, requireEdits } from "./allowed.ts"
 
 export type { SentMail, UserDetails, UserSummary } from "@distri/core/cloud/UserServices"
 
-/** The page tells by the `code` whether the program lacks accounts (`NoAccounts`), or its nodes are too old. */
+/** The page tells by the `code` that the program lacks accounts (`NoAccounts`). */
 export const explainAccounts = <A, E, R>(call: Effect.Effect<A, E, R>) =>
   Effect.mapError(call, (error) => {
     if (error instanceof AccountNotFound)
       return new Problem(404, error.message, { code: error._tag })
     if (!(error instanceof ServiceNotFound)) return error
-    const { code, message } = absenceOf(error)
-    return new Problem(code === "NoAccounts" ? 404 : 501, message, { code })
+    return new Problem(404, noAccounts, { code: "NoAccounts" })
   })
 
 const decodeList = queryDecoder({ search: Schema.String, cursor: Schema.String })

@@ -21,8 +21,9 @@ export interface Options {
   readonly onOtherUser?: () => void
 }
 
-/** An open WebSocket. A gateway of 0.1.0 does not greet it. */
+/** An open WebSocket. */
 export interface Socket {
+  /** Whether the gateway has accepted its login. */
   isGreeted: boolean
   /** Passes on a token, unless the gateway has it. */
   readonly offer: (token: string) => void

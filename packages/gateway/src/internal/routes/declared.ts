@@ -148,7 +148,7 @@ const decoderOf = (
   const decode = payloadDecoder(service)
   const takesBytes = fields.has(UrlFields.anyName) && route.parameters.length === 0
   return (body: Uint8Array, exchange: Exchange) => {
-    // As in 0.1.0, the option `bytes` may make a record.
+    // The option `bytes` may make a record.
     if (takesBytes && isOctetStream(exchange.header("content-type")))
       return decodeWhole(body, exchange)
     const isEmpty = body.length === 0

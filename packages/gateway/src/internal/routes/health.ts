@@ -93,7 +93,7 @@ const checkWritesCommit = (documents: Documents<CloudError>, client: Client["Ser
     })
   )
 
-/** A full database still commits the probe. If no node tells its size, as up to 0.2.0, the probe alone decides. */
+/** A full database still commits the probe. If no node tells its size, the probe alone decides. */
 const checkRoom = Effect.fnUntraced(function* (
   database: Database["Service"] | undefined,
   { call }: Client["Service"]
@@ -104,7 +104,7 @@ const checkRoom = Effect.fnUntraced(function* (
         call(Diagnosis, undefined, { timeout: "500 millis" }),
         () => undefined
       ))?.database
-  if (usage !== undefined && (usage.isFull ?? usage.utilization >= 1))
+  if (usage?.isFull)
     return yield* Effect.fail(
       'the database is full, so writes that add data fail; see "distri stats"'
     )

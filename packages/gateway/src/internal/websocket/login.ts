@@ -132,11 +132,11 @@ const tagOf = (user: User) =>
     ? Wire.nobody
     : hash("sha256", user.id, "base64url").slice(0, 22)
 
-/** `user` is undefined if the login is refused. A page of 0.1.0 asks for no greeting, and would close at one. */
+/** `user` is undefined if the login is refused. */
 export const greet = (send: (text: string) => void, protocols?: string, user?: User): void => {
   const greeting: Wire.Greeting = {
     token: Wire.tokenIn(protocols) ?? "",
     user: user && tagOf(user)
   }
-  if (Wire.offers(Wire.greeting, protocols)) send(JSON.stringify(greeting))
+  send(JSON.stringify(greeting))
 }

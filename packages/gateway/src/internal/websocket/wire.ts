@@ -17,8 +17,8 @@ const tokenPrefix = "bearer."
 /** As a subprotocol, it offers new tokens. As a text message, the gateway asks for one. */
 export const renewal = "renew"
 
-/** As a subprotocol, it asks for a `Greeting`. */
-export const greeting = "greet"
+/** A gateway of 0.6.0 sends a `Greeting` only to a page that offers this subprotocol. */
+const greeting = "greet"
 
 /** A text message in JSON, before the handshake and after each new token. Its sender also keeps `Position`s. */
 export interface Greeting {
