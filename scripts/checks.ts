@@ -86,10 +86,10 @@ export const checksByTopic: Record<string, Record<string, Check>> = {
       "packages/benchmarks/src/smoke/main.ts"
     ],
     effect: ["runs the tests with another version of Effect", "scripts/checkEffect.ts"],
-    packages: ["packs, installs and runs the packages", "scripts/checkPackages.ts"],
+    packages: ["packs, installs and runs the package", "scripts/checkPackages.ts"],
     upgrade: [
-      "upgrades a cloud of an earlier release, and rolls it back",
-      "packages/node/test/upgrade/main.ts"
+      "upgrades a cloud of the previous release, and rolls it back",
+      "packages/distri/test/upgrade/main.ts"
     ]
   }
 }

@@ -17,14 +17,8 @@ export interface Options {
   /** For logs, and for the data of the nodes if `hasData`. */
   readonly folder: string
   readonly hasData: boolean
-  /** The highest language that all releases have. */
-  readonly language: number
-  /** New nodes get that as their option `language`. */
-  readonly isPinned: boolean
   /** The URL of a server for the option `engine`. */
   readonly postgres?: string | undefined
-  /** Gets the messages that are the program's own. */
-  readonly onMessage?: (reporter: string, message: unknown) => void
   readonly tally: Tally
   readonly say: (line: string) => void
 }
@@ -36,7 +30,7 @@ interface Life {
   isEnding: boolean
   /** The node's latest Stats. */
   stats: Stats | undefined
-  /** The language that the cloud has enabled. A node before 0.1.0 does not tell. */
+  /** The language that the cloud has enabled. */
   language?: number | undefined
 }
 
@@ -57,13 +51,12 @@ const statsEvery = "400 millis"
 const patience = "15 seconds"
 
 export const make = Effect.fnUntraced(function* (options: Options) {
-  const { addresses, folder, hasData, isPinned, language, postgres, say, tally } = options
+  const { addresses, folder, hasData, postgres, say, tally } = options
   const whole = yield* Effect.scope
   const lives = new Map<string, Life>()
   const names = addresses.map((_, at) => `n${at + 1}`)
   const logOf = (name: string) => path.join(folder, `${name}.log`)
   const booked = new Set<string>()
-  let languageMax = Math.max(2, language)
   /** The state of the database at each version that a node reported. */
   const digests = new Map<number, { readonly digest: string; readonly reporter: string }>()
 
@@ -88,7 +81,7 @@ export const make = Effect.fnUntraced(function* (options: Options) {
       booked.add(heard.ticket)
       return
     }
-    if (heard._tag !== "Stats") return options.onMessage?.(reporter, message)
+    if (heard._tag !== "Stats") return
     const to = life()
     if (to !== undefined) {
       to.stats = heard.stats
@@ -100,12 +93,6 @@ export const make = Effect.fnUntraced(function* (options: Options) {
           `reports ${heard.stats.release}, not ${to.release.version}`
         )
     }
-    if ((heard.language ?? 1) > languageMax)
-      tally.failed(
-        reporter,
-        "database",
-        `has enabled language ${heard.language}, so it cannot roll back`
-      )
     compare(reporter, heard.stats)
   }
 
@@ -121,12 +108,9 @@ export const make = Effect.fnUntraced(function* (options: Options) {
         args: [
           "--listen",
           address,
-          "--uses",
-          String(language),
           ...addresses.flatMap((seed) => (seed === address ? [] : ["--seed", seed])),
           ...(hasData ? ["--data", path.join(folder, name)] : []),
-          ...(postgres === undefined ? [] : ["--postgres", postgres]),
-          ...(isPinned && release.side === "new" ? ["--language", String(language)] : [])
+          ...(postgres === undefined ? [] : ["--postgres", postgres])
         ],
         logFile: logOf(name),
         environment: release.environment,
@@ -153,15 +137,6 @@ export const make = Effect.fnUntraced(function* (options: Options) {
     if (how._tag === "None")
       tally.failed(reporter, "process", `did not end within ${endMax} of SIGTERM`)
     else if (how.value !== "status 0") tally.failed(reporter, "process", `ended with ${how.value}`)
-    lives.delete(name)
-    yield* Scope.close(life.scope, Exit.void)
-  })
-
-  const kill = Effect.fnUntraced(function* (name: string) {
-    const life = lives.get(name)!
-    life.isEnding = true
-    yield* life.process.signal("SIGKILL")
-    yield* life.process.ended
     lives.delete(name)
     yield* Scope.close(life.scope, Exit.void)
   })
@@ -215,21 +190,8 @@ export const make = Effect.fnUntraced(function* (options: Options) {
     names,
     start,
     stop,
-    kill,
-    /** The version of Distri that each node reports. */
-    versions: () => names.map((name) => lives.get(name)?.stats?.release).join(", "),
-    /** The highest language that a node reports as enabled. Those before 0.1.0 do not. */
+    /** The highest language that a node reports as enabled. */
     language: () => Math.max(...names.map((name) => lives.get(name)?.language ?? 0)),
-    /** Runs `enable`, after which all nodes must reach `language`. Until then, it is a failure if one does. */
-    reach: (language: number, enable: Effect.Effect<void>) =>
-      Effect.sync(() => (languageMax = language)).pipe(
-        Effect.andThen(enable),
-        Effect.andThen(
-          until(`all nodes have language ${language}`, () =>
-            names.every((name) => lives.get(name)?.language === language)
-          )
-        )
-      ),
     whole: until("all nodes are ready, and as many vote as should", isWhole),
     /** Waits until all nodes have the same documents. Writes must be paused. */
     same: Effect.delay(

@@ -7,7 +7,6 @@ import { readFileSync, rmSync } from "node:fs"
 import { join } from "node:path"
 import { parsed } from "../../../harness/commandLine.ts"
 import { newFolder } from "../../../harness/newFolder.ts"
-import * as Records from "../../../harness/upgrade/Records.ts"
 import * as Release from "../../../harness/upgrade/Release.ts"
 import { runCheck, say } from "../../../harness/verdict.ts"
 import { load, makeCloud } from "./cloud.ts"
@@ -17,7 +16,8 @@ const help = `Checks the continuous backup on real processes, under load. Needs 
 
   pnpm check archive
 
-1. Upgrades three nodes of 0.3.0 one by one, rolls them back, and upgrades them again.
+1. Upgrades three nodes of the previous release one by one, rolls them back, and upgrades them again. Only
+   the new nodes have the option "continuous".
    "distri restore --at" must reproduce a digest from each step since the first upgrade.
 2. Kills a single node, deletes its data folder, and restores it. Then does the same to the restored
    node. At most 10 s of acknowledged writes may be lost each time.
@@ -124,11 +124,8 @@ const loseDisk = Effect.fnUntraced(function* (
 
 Effect.gen(function* () {
   const later = Release.checkout(yield* newFolder, programs)
-  const packages = yield* Records.packagesOf(Records.lastWithoutLogArchive, () => {})
-  const moments = yield* acrossUpgrade(
-    yield* Release.install(packages!, yield* newFolder, programs),
-    later
-  )
+  const earlier = yield* Release.installPrevious(yield* newFolder, programs)
+  const moments = yield* acrossUpgrade(earlier, later)
   const single = yield* makeCloud(1)
   yield* single.start(0, later)
   yield* single.whole

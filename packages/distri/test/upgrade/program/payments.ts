@@ -1,7 +1,4 @@
-/**
- * What a program of 0.1.0 does, and the earlier releases lack: mutations under keys, their events, and a
- * consumer. It needs language 3, and none of it may enable a later one. Earlier releases cannot load this file.
- */
+/** Mutations under idempotency keys, their events, and a consumer. */
 import { Client, db, Mutation, Topic } from "@distri/core"
 import { Effect, Option, Schedule, Schema } from "effect"
 import { randomUUID } from "node:crypto"

@@ -2,7 +2,7 @@
  * The services and collections of the upgrade check: one file, which the nodes and clients of both
  * releases run.
  *
- * The programs in this folder are copied beside the packages of an earlier release, so they import the
+ * The programs in this folder are copied beside the package of the previous release, so they import the
  * packages by name, as users do, and only what both releases have.
  */
 import { Collection, Service } from "@distri/core"

@@ -7,29 +7,21 @@
  */
 import { Client } from "@distri/core"
 import { DistriNode } from "@distri/node"
-import { Effect, Fiber, Latch, Layer, Queue, Schedule, type Scope } from "effect"
+import { Effect, Latch, Layer, Queue, Schedule } from "effect"
 import { parseArgs } from "node:util"
+import * as Collections from "./collections.ts"
 import * as Functions from "./functions.ts"
-import * as Language2 from "./language2.ts"
-import * as Language3 from "./language3.ts"
 import * as Load from "./load.ts"
-import * as SecondRelease from "./secondRelease.ts"
+import * as Payments from "./payments.ts"
 import { cluster } from "./services.ts"
 import * as Watcher from "./watcher.ts"
+import * as Work from "./work.ts"
 
 /**
  * - `Pause`: makes no call until `Resume`, and answers once the last one has ended.
  * - `Check`: while all clients pause, compares what is stored with what was acknowledged.
- * - `StartFunctions`, `StopFunctions`: begins or ends the calls of `functions.ts`.
- * - `older`: with `--tries`, tries writes that these nodes lack.
  */
-export type Order =
-  | "Pause"
-  | "Check"
-  | "Resume"
-  | "StartFunctions"
-  | "StopFunctions"
-  | { readonly older: ReadonlyArray<string> }
+export type Order = "Pause" | "Check" | "Resume"
 
 export interface Called {
   readonly _tag: "Called"
@@ -44,17 +36,11 @@ const { values } = parseArgs({
   options: {
     name: { type: "string", default: "" },
     node: { type: "string", multiple: true, default: [] },
-    /** The highest language of the earlier release. The client makes the calls that this release has. */
-    uses: { type: "string", default: "1" },
-    /** The language whose writes it tries. */
-    tries: { type: "string" },
     timeout: { type: "string", default: "30" }
   }
 })
 const { name, node: nodes } = values
 const timeoutMs = Number(values.timeout) * 1000
-const uses = Number(values.uses)
-const ThirdRelease = uses >= 3 ? await import("./thirdRelease.ts") : undefined
 
 const told = (kind: string, ms: number, failure?: string) =>
   void process.send?.({ _tag: "Called", kind, ms, failure } satisfies Called)
@@ -81,19 +67,17 @@ const program = Effect.gen(function* () {
     timeoutMs
   )
 
-  const language = values.tries === "2" ? Language2 : Language3
-  const tried = values.tries === undefined ? undefined : yield* language.make(timeoutMs)
-  const third = ThirdRelease && (yield* ThirdRelease.make(name, timeoutMs))
-  const checks = [
-    ...load.checks,
-    ...(third?.checks ?? []),
-    { kind: "check: all events", call: watcher.isComplete }
+  const parts = [
+    load,
+    yield* Collections.make(name, timeoutMs),
+    yield* Functions.make(name, timeoutMs),
+    yield* Payments.make(name, timeoutMs),
+    yield* Work.make(name, timeoutMs)
   ]
-  const kinds = [
-    ...load.kinds,
-    ...(uses >= 2 ? yield* SecondRelease.make(name, timeoutMs) : []),
-    ...(third?.kinds ?? []),
-    ...(tried?.kinds ?? [])
+  const kinds = parts.flatMap((part) => part.kinds)
+  const checks = [
+    ...parts.flatMap((part): ReadonlyArray<Load.Check> => part.checks),
+    { kind: "check: all events", call: watcher.isComplete }
   ]
 
   const gate = yield* Latch.make(true)
@@ -112,19 +96,10 @@ const program = Effect.gen(function* () {
     return Effect.forkScoped(Effect.repeat(next, Schedule.spaced(everyMs)))
   })
 
-  let callsFunctions = false
-  let functions: Fiber.Fiber<unknown> | undefined
-  const callFunctions = Effect.flatMap(Functions.makeCall(name, timeoutMs), (call) =>
-    Effect.repeat(
-      countedAtGate("mutation and query", () => call),
-      { schedule: Schedule.spaced(20), while: () => callsFunctions }
-    )
-  ).pipe(Effect.scoped)
-
   const orders = yield* Queue.unbounded<Order>()
   process.on("message", (order: Order) => Queue.offerUnsafe(orders, order))
   process.send?.({ _tag: "Ready" })
-  const obey = (order: Order): Effect.Effect<unknown, never, Client | Scope.Scope> => {
+  const obey = (order: Order): Effect.Effect<unknown> => {
     switch (order) {
       case "Pause":
         return Effect.andThen(
@@ -135,16 +110,6 @@ const program = Effect.gen(function* () {
         return Effect.forEach(checks, ({ call, kind }) => counted(kind, call))
       case "Resume":
         return gate.open
-      case "StartFunctions":
-        callsFunctions = true
-        return Effect.map(Effect.forkScoped(callFunctions), (fiber) => void (functions = fiber))
-      case "StopFunctions":
-        callsFunctions = false
-        return Fiber.await(functions!)
-      default:
-        return tried === undefined
-          ? Effect.void
-          : counted("check: new writes", tried.tryNewWrites(order.older))
     }
   }
   yield* Queue.take(orders).pipe(

@@ -14,17 +14,13 @@ export interface Options {
   /** The timeout of a call, in seconds. */
   readonly timeout: number
   readonly releases: ReadonlyArray<Release.Release>
-  /** The highest language that all releases have. */
-  readonly language: number
   readonly tally: Tally
-  /** The language whose writes the new client tries. */
-  readonly tries?: number | undefined
 }
 
 type Message = Called | { readonly _tag: "Ready" | "Done" }
 
 const start = Effect.fnUntraced(function* (
-  { addresses, folder, language, tally, timeout, tries }: Options,
+  { addresses, folder, tally, timeout }: Options,
   { environment, programs, side }: Release.Release
 ) {
   const answers = yield* Queue.unbounded<void>()
@@ -35,9 +31,6 @@ const start = Effect.fnUntraced(function* (
       side,
       "--timeout",
       String(timeout),
-      "--uses",
-      String(language),
-      ...(tries !== undefined && side === "new" ? ["--tries", String(tries)] : []),
       ...addresses.flatMap((address) => ["--node", address])
     ],
     logFile: path.join(folder, `${side}-client.log`),

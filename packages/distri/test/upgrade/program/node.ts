@@ -6,9 +6,11 @@
  */
 import { CloudNode, Collection, CurrentRequest, Database, redirect } from "@distri/core"
 import { DistriNode } from "@distri/node"
+import { PostgresEngine } from "@distri/postgres"
 import { Effect, Layer, Option, Schedule } from "effect"
 import { parseArgs } from "node:util"
-import { makeServed } from "./functions.ts"
+import * as Functions from "./functions.ts"
+import * as Payments from "./payments.ts"
 import {
   advice,
   Book,
@@ -23,16 +25,14 @@ import {
   Turn,
   Visit
 } from "./services.ts"
+import * as Work from "./work.ts"
 
 const { values } = parseArgs({
   options: {
     listen: { type: "string", default: "127.0.0.1:0" },
     seed: { type: "string", multiple: true, default: [] },
     data: { type: "string" },
-    postgres: { type: "string" },
-    language: { type: "string" },
-    /** The highest language of the earlier release. The node serves what this release has. */
-    uses: { type: "string", default: "1" }
+    postgres: { type: "string" }
   }
 })
 
@@ -76,25 +76,23 @@ const Handlers = Layer.mergeAll(
   )
 )
 
-const functions = makeServed()
-const third = Number(values.uses) >= 3 ? (await import("./thirdRelease.ts")).served : undefined
+const [functions, payments, work] = [Functions.served, Payments.served, Work.served]
 
-/** In an installed release, and in the checkout, where this package does not depend on it. */
-const [installed, inCheckout] = ["@distri/postgres", "../../../../postgres/src/index.ts"]
-const postgres = values.postgres && (await import(installed).catch(() => import(inCheckout)))
-const engine = postgres && postgres.PostgresEngine.layer({ url: values.postgres })
+const cloudNode = CloudNode.layer(
+  Services.add(...functions.services, ...payments.services, ...work.services),
+  {
+    listen: values.listen,
+    seeds: values.seed,
+    cluster,
+    data: values.data,
+    ...(values.postgres && { engine: PostgresEngine.layer({ url: values.postgres }) }),
+    collections: [Marks, Counters, Notes, ...work.collections]
+  }
+)
 
-const Node = CloudNode.layer(Services.add(...functions.services, ...(third?.services ?? [])), {
-  listen: values.listen,
-  seeds: values.seed,
-  cluster,
-  data: values.data,
-  ...(engine && { engine }),
-  ...(values.language !== undefined && { language: Number(values.language) }),
-  collections: [Marks, Counters, Notes]
-}).pipe(
-  (node) => Layer.provideMerge(third?.consumer ?? Layer.empty, node),
-  Layer.provide([Handlers, functions.handlers, third?.handlers ?? (Layer.empty as never)]),
+const Node = Layer.merge(payments.consumer, work.workers).pipe(
+  Layer.provideMerge(cloudNode),
+  Layer.provide([Handlers, functions.handlers, payments.handlers, work.handlers]),
   Layer.provide(DistriNode.layer)
 )
 
@@ -104,7 +102,6 @@ const starterGone = Effect.callback<void>((resume) => {
 
 Effect.gen(function* () {
   const { halted, stats } = yield* CloudNode
-  // A release before 0.1.0 has no `host`.
   const { host } = yield* Database
   const tell = Effect.map(stats, (stats) =>
     process.send?.({ _tag: "Stats", stats, language: host?.current().language })

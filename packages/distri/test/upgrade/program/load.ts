@@ -31,6 +31,12 @@ export interface Kind {
   readonly call: (number: number) => Effect.Effect<unknown, Failure>
 }
 
+/** Compares what is stored with what was acknowledged, while all clients pause. */
+export interface Check {
+  readonly kind: string
+  readonly call: Effect.Effect<unknown, Failure>
+}
+
 /** The call returned a wrong result. */
 export class WrongAnswer extends Schema.TaggedError<WrongAnswer>()("WrongAnswer", {
   issue: Schema.String
@@ -285,9 +291,7 @@ export const make = Effect.fnUntraced(function* ({ name, nodes, timeoutMs }: Opt
     }
   ]
 
-  const checks: ReadonlyArray<
-    Pick<Kind, "kind"> & { readonly call: Effect.Effect<unknown, Failure> }
-  > = [
+  const checks: ReadonlyArray<Check> = [
     {
       kind: "check: all documents",
       call: Effect.gen(function* () {

@@ -1,5 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
-import { type Failure, Tally } from "../../../harness/upgrade/Tally.ts"
+import { type Failure, Tally } from "./Tally.ts"
 
 describe("Tally", () => {
   it("reports a cause once per step, even if the numbers in its message vary", () => {

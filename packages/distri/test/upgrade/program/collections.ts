@@ -1,4 +1,4 @@
-/** The calls that a program of the second release makes, and the first lacks. None may enable language 3. */
+/** Changes of indexes, and transactions. */
 import { Client, Collection } from "@distri/core"
 import { Effect, Option, Schema } from "effect"
 import { type Failure, type Kind, wrong } from "./load.ts"
@@ -54,5 +54,5 @@ export const make = Effect.fnUntraced(function* (name: string, timeout: number) 
     { kind: "create or alter an index", everyMs: 1000, call: changeIndexes },
     { kind: "transaction", everyMs: 150, call: countOnce }
   ]
-  return kinds
+  return { checks: [], kinds }
 })
