@@ -17,11 +17,7 @@ export interface Namespace {
   readonly members: ReadonlyMap<string, Export>
 }
 
-export interface Export {
-  readonly target: Declaration | Namespace
-  /** The doc comment of the statement that passes the name on, if it deprecates the name. */
-  readonly comment: string
-}
+export type Export = Declaration | Namespace
 
 /** Memoizes by file, so that a declaration is one object however it is reached. */
 const perFile = <A>(read: (file: string) => A) => {
@@ -81,7 +77,7 @@ const itemsOf = (list: string) =>
   )
 
 /** What `name` means in a file, if Distri declares it. */
-const lookUp = (file: string, name: string): Export["target"] | undefined => {
+const lookUp = (file: string, name: string): Export | undefined => {
   const own = declarationsOf(file).get(name)
   if (own !== undefined) return own
   for (const { code } of statementsOf(file)) {
@@ -90,7 +86,7 @@ const lookUp = (file: string, name: string): Export["target"] | undefined => {
     if (!isOwn(specifier)) continue
     if (whole === name) return imported(specifier, file)
     const [inner] = itemsOf(list).find(([, outer]) => outer === name) ?? []
-    if (inner !== undefined) return imported(specifier, file).members.get(inner)?.target
+    if (inner !== undefined) return imported(specifier, file).members.get(inner)
   }
   return undefined
 }
@@ -99,30 +95,28 @@ const onlyTypes = ({ file, members }: Namespace): Namespace => ({
   file,
   members: new Map(
     [...members].filter(
-      ([, { target }]) => "members" in target || /^(class|interface|type) /m.test(target.code)
+      ([, target]) => "members" in target || /^(class|interface|type) /m.test(target.code)
     )
   )
 })
 
 export const exportsOf = (file: string): ReadonlyMap<string, Export> => {
   const exported = new Map<string, Export>()
-  for (const { code, comment: above, name } of statementsOf(file)) {
-    const comment = above.includes("@deprecated") ? above : ""
-    if (name !== undefined && code.startsWith("export "))
-      exported.set(name, { target: lookUp(file, name)!, comment: "" })
+  for (const { code, name } of statementsOf(file)) {
+    if (name !== undefined && code.startsWith("export ")) exported.set(name, lookUp(file, name)!)
     const [isForward, typeOnly, namespace, list, specifier] =
       /^export (type )?(?:\*(?: as (\S+))?|\{([^]*)\})(?: from "(.*)")?;/.exec(code) ?? []
     if (isForward === undefined) continue
     const source = specifier === undefined ? undefined : imported(specifier, file)
     if (list === undefined) {
       const whole = typeOnly ? onlyTypes(source!) : source!
-      if (namespace !== undefined) exported.set(namespace, { target: whole, comment })
+      if (namespace !== undefined) exported.set(namespace, whole)
       else for (const [outer, member] of whole.members) exported.set(outer, member)
     } else
       for (const [inner, outer] of itemsOf(list)) {
-        const target = source?.members.get(inner)?.target ?? lookUp(file, inner)
+        const target = source?.members.get(inner) ?? lookUp(file, inner)
         if (target === undefined) throw new Error(`${file} exports ${inner}, which was not found`)
-        exported.set(outer, { target, comment })
+        exported.set(outer, target)
       }
   }
   return exported
@@ -136,10 +130,8 @@ export const referencesOf = ({ code, file }: Declaration): ReadonlySet<Declarati
     /\/\*[^]*?\*\/|(?:import\("(.*?)"\)\.|(?<=typeof )|\b(?=[A-Z]))([\w$]+)\b(?!\??:)(?:\.([\w$]+))?|".*?"/g
   )) {
     if (name === undefined || (specifier !== undefined && !isOwn(specifier))) continue
-    const found = specifier
-      ? imported(specifier, file).members.get(name)?.target
-      : lookUp(file, name)
-    const target = found && "members" in found ? found.members.get(member!)?.target : found
+    const found = specifier ? imported(specifier, file).members.get(name) : lookUp(file, name)
+    const target = found && "members" in found ? found.members.get(member!) : found
     if (target !== undefined && "code" in target) references.add(target)
   }
   return references

@@ -34,7 +34,7 @@ export interface Item {
 
 export const pages = new Map<string, Page>()
 /** Where each declaration and namespace is shown. */
-export const homes = new Map<Export["target"], Item>()
+export const homes = new Map<Export, Item>()
 
 const pageOf = (specifier: string, title = specifier) => {
   const part = title === specifier ? "" : `.${title.replaceAll(" ", "-")}`
@@ -58,33 +58,31 @@ const add = (item: Omit<Item, "anchor">) => {
   return added
 }
 
-export const isDiscouraged = (text: string) =>
-  /@deprecated|@internal|\*\*(Deprecated|Internal)\./.test(text)
+export const isInternal = (text: string) => /@internal|\*\*Internal\./.test(text)
 
 /** A module that is named after a declaration introduces it in its header. */
-const commentsOf = (target: Export["target"]) => {
+const commentsOf = (target: Export) => {
   if ("members" in target) return [headerOf(target.file)]
   const isNamesake = target.file.toLowerCase().endsWith(`/${target.name.toLowerCase()}.d.ts`)
   return isNamesake ? [headerOf(target.file), target.comment] : [target.comment]
 }
 
-/** A page begins with its own name. Deprecated names come last, so one is never the home of a declaration. */
-const keyOf = ([name, { comment, target }]: readonly [string, Export]) => {
-  const isLast = isDiscouraged(comment + ("code" in target ? target.comment : ""))
+/** A page begins with its own name. Internal names come last, so one is never the home of a declaration. */
+const keyOf = ([name, target]: readonly [string, Export]) => {
+  const isLast = "code" in target && isInternal(target.comment)
   return `${isLast ? 2 : pageNames.includes(name) ? 0 : 1}${name.toLowerCase()} ${name}`
 }
 
 const sorted = (exports: ReadonlyMap<string, Export>) =>
   [...exports].toSorted((a, b) => (keyOf(a) < keyOf(b) ? -1 : 1))
 
-const place = (page: Page, name: string, { comment, target }: Export, isExported = true) => {
+const place = (page: Page, name: string, target: Export, isExported = true) => {
   const sameAs = homes.get(target)
-  if (sameAs !== undefined)
-    return void add({ name, page, text: markdownOf(comment), sameAs, isExported })
+  if (sameAs !== undefined) return void add({ name, page, text: "", sameAs, isExported })
   // Within a namespace, the header has been shown already.
   const comments =
     "code" in target && (name.includes(".") || !isExported) ? [target.comment] : commentsOf(target)
-  const text = [...new Set([comment, ...comments].map(markdownOf))].filter(Boolean).join("\n\n")
+  const text = [...new Set(comments.map(markdownOf))].filter(Boolean).join("\n\n")
   if ("members" in target) {
     homes.set(target, add({ name, page, text, isExported }))
     for (const [inner, member] of sorted(target.members)) place(page, `${name}.${inner}`, member)
@@ -92,17 +90,16 @@ const place = (page: Page, name: string, { comment, target }: Export, isExported
   }
   const [declaration, ...statics] = splitStatics(target)
   homes.set(target, add({ name, page, text, declaration, isExported }))
-  for (const one of statics)
-    place(page, `${name}.${one.name}`, { comment: "", target: one }, isExported)
+  for (const one of statics) place(page, `${name}.${one.name}`, one, isExported)
 }
 
 const placeEntryPoint = (specifier: string, exports: ReadonlyMap<string, Export>) => {
-  const titleOf = (name: string, { target }: Export) => {
+  const titleOf = (name: string, target: Export) => {
     if ("members" in target) return large.has(specifier) && !homes.has(target) ? name : undefined
     if (specifier !== "distri") return undefined
     const category = /@category (\w+)/.exec(target.comment)?.[1] ?? ""
     return (
-      pageNames.find((first) => exports.get(first)!.target.file === target.file) ??
+      pageNames.find((first) => exports.get(first)!.file === target.file) ??
       pageCategories[category]
     )
   }
@@ -118,7 +115,7 @@ const isConditional = ({ code }: Declaration) =>
 const placeUnexported = (page: Page) => {
   const reached = new Set(
     page.items.flatMap(({ declaration, name, text }) =>
-      declaration && !isDiscouraged(text) && !opaqueNames.has(name) ? [declaration] : []
+      declaration && !isInternal(text) && !opaqueNames.has(name) ? [declaration] : []
     )
   )
   // The loop also visits what it adds.
@@ -126,7 +123,7 @@ const placeUnexported = (page: Page) => {
     for (const target of referencesOf(declaration)) {
       if (homes.has(target) || !/^(interface|type) /.test(target.code)) continue
       reached.add(target)
-      if (!isConditional(target)) place(page, target.name, { comment: "", target }, false)
+      if (!isConditional(target)) place(page, target.name, target, false)
     }
 }
 

@@ -6,7 +6,6 @@ export const markdownOf = (comment: string) =>
   comment
     .replaceAll(/^ *\/\*\* ?| *\*\/$|^ *\* ?(?!\/)/gm, "")
     .replaceAll(/ ?@(category|since) [\w.]+/g, "")
-    .replace(/\s*@deprecated\b/, "\n\n**Deprecated.**")
     .replace(/\s*@internal\b/, "\n\n**Internal.**")
     .replaceAll(/\n{3,}/g, "\n\n")
     .trim()
