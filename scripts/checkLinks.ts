@@ -17,7 +17,7 @@ const git = (...words: Array<string>) =>
   execFileSync("git", words, { encoding: "utf8" }).split("\n").filter(Boolean)
 
 const files = git("ls-files", "--cached", "--others", "--exclude-standard").filter(existsSync)
-const isRecord = (file: string) => /^releases\/\d/.test(file)
+const isRecord = (file: string) => /^releases\/(data|previous\/programs)\//.test(file)
 const isCopiedIntoProjects = (file: string) =>
   /^(examples\/starter|packages\/create-distri\/files)\//.test(file)
 

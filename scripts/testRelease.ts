@@ -2,7 +2,7 @@
  * Checks what ships: the second stage of CI. Needs the npm registry, and the ports that the README uses.
  *
  *   pnpm test-release             the default parts
- *   pnpm test-release --all       all parts, with their repeats on further releases, runtimes, engines and seeds
+ *   pnpm test-release --all       all parts, with their repeats on further versions of Effect, runtimes, engines and seeds
  *   pnpm test-release upgrade     only the named parts; "pnpm test-changed" names those that a change needs
  */
 import { join } from "node:path"

@@ -1,7 +1,7 @@
 /** Programs for `checkPackages.ts`, by file name. Only `api.ts` and `cloud.ts`, the cloud's own, import Effect. */
 export const withoutEffect = {
   "api.ts": `
-import { Collection, Mutation, Query, User } from "@distri/core"
+import { Collection, Mutation, Query, User } from "distri"
 import { Schema } from "effect"
 
 export class Me extends User.make("Me", Schema.Struct({ id: Schema.String })) {}
@@ -15,7 +15,7 @@ export class Count extends Query.make("Count", { success: Schema.Int }) {}
 `,
 
   "script.ts": `
-import { connect } from "@distri/promises"
+import { connect } from "distri/promises"
 import assert from "node:assert/strict"
 import { Blank, Count, Me, Notes, Write } from "./api.ts"
 
@@ -33,7 +33,7 @@ export const wrong = () => ada.call(Write, 1)
 
   "hono.ts": `
 import { serve } from "@hono/node-server"
-import { connect } from "@distri/promises"
+import { connect } from "distri/promises"
 import { Hono } from "hono"
 import assert from "node:assert/strict"
 import { Blank, Count, Me, Write } from "./api.ts"
@@ -55,7 +55,7 @@ const server = serve({ fetch: app.fetch, hostname: "127.0.0.1", port: 0 }, async
 `,
 
   "page.ts": `
-import { DistriProvider, useLive } from "@distri/react"
+import { DistriProvider, useLive } from "distri/react"
 import { createElement } from "react"
 import { renderToString } from "react-dom/server"
 import { Count } from "./api.ts"
@@ -66,8 +66,8 @@ console.log(renderToString(createElement(DistriProvider, {}, createElement(Page)
 
   /** Starts a node, and runs the others. Each has to exit by itself. */
   "cloud.ts": `
-import { CloudNode, db } from "@distri/core"
-import { DistriNode } from "@distri/node"
+import { CloudNode, db } from "distri"
+import { DistriNode } from "distri/node"
 import { Effect, Layer } from "effect"
 import { RpcGroup } from "effect/rpc"
 import { execFile } from "node:child_process"

@@ -36,6 +36,7 @@ jobs:
           - postgres
           - commands
           - releases
+          - previous
           - upgrade
           - torture
           - costs
@@ -55,8 +56,6 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with:
-          # The rolling upgrades build earlier releases from their commits.
-          fetch-depth: 0
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
@@ -69,9 +68,6 @@ jobs:
         env:
           PART: ${{ matrix.part }}
           DISTRI_DATA: /tmp/third-party
-          # Any other skip fails its job. These packages were never published, and npm cannot build them from git.
-          EXPECTED_SKIPS: |
-            the packages of 0.0.0-998e452 are missing
         run: |
           git config --global --add safe.directory '*'
           npm install --global npm@11

@@ -24,7 +24,7 @@ it.each([
   ["docs/start/tutorial.md", ["tutorial"]],
   [
     "packages/gateway/src/Gateway.ts",
-    ["long", "releases", "costs", "e2e", "runtimes", "proxy", "fuzz"]
+    ["long", "releases", "previous", "costs", "e2e", "runtimes", "proxy", "fuzz"]
   ]
 ])("a change to %s needs the parts %j", (file, names) => assert.deepEqual(partsFor([file]), names))
 

@@ -75,22 +75,41 @@ export const parts: Readonly<Record<string, Part>> = {
     ]
   },
   releases: {
-    summary: "the programs, names and data of every release; --all adds the newest Effect",
+    summary: "the stored data of every release, and the unfinished work in it",
     isDefault: true,
-    steps: acceptingAll("node scripts/release/checkReleases.ts"),
+    runsSources: true,
+    steps: () => ["node scripts/release/checkReleases.ts"],
     covers: [
-      ...build,
       "packages/!(benchmarks)/src/**",
-      "releases/**",
+      "releases/{data,open}/**",
       "scripts/release/checkReleases.ts"
     ]
   },
+  previous: {
+    summary: "the names, flags and programs of the last release; --all adds the newest Effect",
+    isDefault: true,
+    steps: acceptingAll("node scripts/release/checkPrevious.ts"),
+    covers: [
+      ...build,
+      "packages/!(benchmarks)/src/**",
+      "releases/previous/**",
+      "scripts/release/{checkPrevious,surface}.ts"
+    ]
+  },
   upgrade: {
-    summary: "a rolling upgrade from the newest release, and its rollback; --all: from each",
+    summary: "a rolling upgrade and its rollback, on both engines; --all adds a cloud in memory",
     isDefault: true,
     runsSources: true,
-    steps: acceptingAll("node packages/node/test/upgrade/allReleases.ts"),
-    covers: [...log, ...database, ...wire, ...cloud, "packages/{harness,node/test}/upgrade/**"]
+    steps: acceptingAll("pnpm check upgrade --seconds 1"),
+    covers: [
+      ...log,
+      ...database,
+      ...wire,
+      ...cloud,
+      "packages/{cluster,postgres}/src/**",
+      "packages/{harness,distri/test}/upgrade/**",
+      "releases/previous/*.tgz"
+    ]
   },
   torture: {
     summary: "a minute of kills, pauses and partitions of real processes",
@@ -138,12 +157,12 @@ export const parts: Readonly<Record<string, Part>> = {
     ]
   },
   packages: {
-    summary: "the separate packages and the tarball; --all adds each minor release of Effect",
+    summary: "the installed tarball; --all adds the oldest React and the newest Effect",
     steps: acceptingAll("pnpm check packages"),
     covers: [
       ...build,
-      "scripts/{checkPackages,unreached,release/installedSubpaths}.ts",
-      "scripts/release/{leftovers*,versions}.ts",
+      "scripts/{checkPackages,unreached,withoutEffect}.ts",
+      "scripts/release/leftovers*.ts",
       "packages/node/src/internal/threads/**"
     ]
   },
@@ -229,7 +248,7 @@ export const rounds: ReadonlyArray<ReadonlyArray<ReadonlyArray<string>>> = [
     ["commands", "costs", "installing", "tutorial"],
     ["postgres", "packages", "runtimes", "template"]
   ],
-  [["releases", "upgrade", "long", "e2e", "torture"]],
+  [["releases", "previous", "upgrade", "long", "e2e", "torture"]],
   [["proxy", "limits", "repair", "archive", "benchmarks"]],
   // Each sends one request at a time, and so leaves a core free.
   [["conformance"], ["fuzz"]]

@@ -5,9 +5,8 @@
 import { execFileSync } from "node:child_process"
 import * as fs from "node:fs"
 import { tmpdir } from "node:os"
-import { join } from "node:path"
+import { basename, join } from "node:path"
 import { withRepeats } from "../../packages/harness/repeats.ts"
-import { firstOfMinors } from "./versions.ts"
 
 const repository = join(import.meta.dirname, "../..")
 const { devDependencies, peerDependencies, version } = JSON.parse(
@@ -68,7 +67,7 @@ export const packed = () => {
 }
 
 /** The folder of a project that has these packages. */
-export const install = (name: string, packages: () => ReadonlyArray<string>) => {
+const install = (name: string, packages: () => ReadonlyArray<string>) => {
   const folder = join(shared, name)
   if (fs.existsSync(join(folder, "package-lock.json"))) return folder
   fs.mkdirSync(folder, { recursive: true })
@@ -81,59 +80,45 @@ export const install = (name: string, packages: () => ReadonlyArray<string>) => 
 const named = ([name, range]: readonly [string, unknown]) => `${name}@${range}`
 const peer = (name: string) => named([name, peerDependencies[name]])
 
-export const effectAt = (release: string) => [
-  `effect@${release}`,
-  `@effect/platform-node@${release}`
-]
-export const reactAt = (release: number) =>
+const effectAt = (release: string) => [`effect@${release}`, `@effect/platform-node@${release}`]
+const reactAt = (release: number) =>
   ["react", "react-dom"].flatMap((name) => [`${name}@${release}`, `@types/${name}@${release}`])
 
-/** The oldest Effect that `distri/cluster` and `distri/postgres` allow, and that of the records in `releases`. */
-export const recorded = "4.2.1"
 const range: string = peerDependencies.effect
+const oldestEffect = range.replace("^", "")
 const withDriverAt = (release: string) => [
   ...effectAt(release),
   `@effect/sql-pg@${release}`,
   ...reactAt(19),
-  "react-test-renderer@19",
-  // What the record of 0.2.0 has used.
+  // What the programs in `releases` use.
   "better-auth@1.7.30",
   "@better-auth/api-key@1.7.29",
   // Otherwise npm gives the plugin a newer core than that of better-auth, and their types differ.
   "@better-auth/core@1.7.30",
   "vitest@5.1.1",
+  `@effect/vitest@${release}`,
+  "terser@5.51.4",
   peer("@aws-sdk/client-s3"),
   // docs/guides/runtimes.md names this version, and those of Bun and Deno.
   "esbuild@0.28.2"
 ]
 
 const packagesByProject = {
-  oldest: [...effectAt(range.replace("^", "")), ...reactAt(18)],
-  recorded: withDriverAt(recorded),
+  /** The oldest React too, and none of the peers that only some entry points import. */
+  oldest: [...effectAt(oldestEffect), ...reactAt(18)],
+  recorded: withDriverAt(oldestEffect),
   newest: [...withDriverAt(range), "bun@1.5.0", "deno@2.9.6"]
 }
 
-const distriWithPeers = () => [
-  packed().distri,
-  ...["sharp", "@nats-io/jetstream", "@nats-io/transport-node"].map(peer)
-]
+const otherPeers = ["sharp", "@nats-io/jetstream", "@nats-io/transport-node"].map(peer)
 
 /** A project with the tarball of `distri`, its optional peers, and that release of Effect. */
 export const project = (name: keyof typeof packagesByProject) =>
-  install(name, () => [...distriWithPeers(), ...packagesByProject[name]])
+  install(name, () => [packed().distri, ...otherPeers, ...packagesByProject[name]])
 
-/** The first version of each minor release of Effect that the peer range allows, from the registry. */
-export const firstOfEachMinor = (): ReadonlyArray<string> =>
-  firstOfMinors([JSON.parse(run("npm", ["view", `effect@${range}`, "version", "--json"]))].flat())
-
-/** A project with the tarball of `distri`, and exactly this release of Effect. */
-export const projectAt = (release: string) =>
-  install(`effect-${release}`, () => [
-    ...distriWithPeers(),
-    ...effectAt(release),
-    `@effect/platform-node-shared@${release}`,
-    ...reactAt(18)
-  ])
+/** Like the project `recorded`, with another tarball of `distri`. */
+export const projectWith = (tarball: string) =>
+  install(basename(tarball, ".tgz"), () => [tarball, ...otherPeers, ...packagesByProject.recorded])
 
 /** The release of Effect that a project has. */
 export const effectIn = (folder: string): string =>

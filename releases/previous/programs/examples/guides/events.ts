@@ -1,0 +1,42 @@
+import { db, DocumentNotFound, Mutation, Topic } from "distri"
+import { App } from "distri/app"
+import { Effect, Schema } from "effect"
+import { Articles, Comments } from "./shop.ts"
+
+export class ArchiveArticle extends Mutation.make("ArchiveArticle", {
+  payload: Schema.Struct({ id: Schema.String }),
+  error: DocumentNotFound
+}) {}
+
+class ArticleArchived extends Topic.make("ArticleArchived", Schema.Struct({ id: Schema.String })) {}
+
+const archiveArticle = ArchiveArticle.toLayer(function* ({ id }) {
+  yield* db(Articles).update(id, { set: { isArchived: true } })
+  yield* ArticleArchived.publish({ id })
+})
+
+const lockComments = ArticleArchived.consume("lock", function* ({ id }) {
+  const unlocked = { article: id, isLocked: { $ne: true } }
+  const changes = { set: { isLocked: true } }
+  const { matched } = yield* db(Comments).updateAll(unlocked, changes, { limit: 1000 })
+  // There may be more comments, so ask for another round.
+  if (matched === 1000) yield* ArticleArchived.publish({ id })
+})
+
+export const app = App.make({
+  name: "blog",
+  api: [ArchiveArticle],
+  collections: [Articles, Comments],
+  handlers: [archiveArticle],
+  workers: [lockComments]
+})
+
+export const removeFromSearch = ArticleArchived.consume("search", ({ id }, event) =>
+  Effect.tryPromise((signal) =>
+    fetch(`https://search.example/articles/${id}`, {
+      method: "DELETE",
+      headers: { "Idempotency-Key": event.id },
+      signal
+    })
+  )
+)
