@@ -12,7 +12,8 @@ const checksums = {
   "0.2.0": "78da9e284097d07d",
   "0.3.0": "698a83178f64fac9",
   "0.4.0": "c378e395175107a7",
-  "0.5.0": "55533ee325cb35a7"
+  "0.5.0": "55533ee325cb35a7",
+  "0.6.0": "53bc27d0d0864e57"
 }
 
 const data = join(import.meta.dirname, "data")

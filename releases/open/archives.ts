@@ -8,7 +8,18 @@ const checksByRelease = {
   "0.2.0": ["three", "backup", "postgres"],
   "0.3.0": ["three", "postgres"],
   "0.4.0": ["histories", "restarted", "restored"],
-  "0.5.0": ["folder", "postgres", "abandoned"]
+  "0.5.0": ["folder", "postgres", "abandoned"],
+  "0.6.0": [
+    "folder",
+    "postgres",
+    "move-cancelled",
+    "move-to-postgres",
+    "language-1",
+    "full",
+    "language-2",
+    "workflows",
+    "postgres-workflows"
+  ]
 } as const
 
 export type Release = keyof typeof checksByRelease

@@ -9,7 +9,6 @@
 import { DistriNode } from "distri/node"
 import { Cause, Effect, Exit, Logger } from "effect"
 import * as assert from "node:assert/strict"
-import "../../packages/harness/capLoopDelay.js"
 import { checkNames } from "./archives.ts"
 import type { Check } from "./shared/archive.ts"
 
@@ -21,6 +20,8 @@ for (const variable of Object.keys(process.env))
   if (variable.startsWith("DISTRI_")) delete process.env[variable]
 // Without a secret, a node would keep one in the home folder. A release that has sealed data sets its own.
 process.env["DISTRI_SECRET"] = "Zk3vQ8pX1mB7rT5yH2nC9wL4dF6sJ0aE"
+
+await import("../../packages/harness/capLoopDelay.js")
 
 const [release, check] = name.split("/")
 const { checks }: { checks: Record<string, Check> } = await import(`./${release}/open.ts`)

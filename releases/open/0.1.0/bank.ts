@@ -16,7 +16,12 @@ export const far = new Date("2100-01-01T00:00:00.000Z")
 export class Me extends User.make("Me", Schema.Struct({ id: Schema.String }), { trust: ["web"] }) {}
 
 class Entries extends Collection.make("entries", {
-  document: Schema.Struct({ _id: Schema.String, note: Schema.String, receipt: Schema.String, on: Schema.Date }),
+  document: Schema.Struct({
+    _id: Schema.String,
+    note: Schema.String,
+    receipt: Schema.String,
+    on: Schema.Date
+  }),
   indexes: [{ name: "receipt", keys: ["receipt"], unique: true }]
 }) {}
 
@@ -33,7 +38,12 @@ class Declined extends Schema.TaggedError<Declined>()("Declined", { receipt: Sch
 
 const schemas = {
   payload: Note,
-  success: Schema.Struct({ id: Schema.String, receipt: Schema.String, on: Schema.Date, seal: Schema.Uint8Array }),
+  success: Schema.Struct({
+    id: Schema.String,
+    receipt: Schema.String,
+    on: Schema.Date,
+    seal: Schema.Uint8Array
+  }),
   error: Declined
 }
 
@@ -45,7 +55,10 @@ export class Login extends Service.make("Login", {
   limit: { calls: 2, per: "365 days", by: (name) => name }
 }) {}
 
-export class Post extends Mutation.make("Post", { user: Me, limit: { calls: 2, per: "365 days" } }) {}
+export class Post extends Mutation.make("Post", {
+  user: Me,
+  limit: { calls: 2, per: "365 days" }
+}) {}
 
 /** The receipt is random, and the handler never fails, so only a stored outcome can give the first answer again. */
 const book = Effect.fnUntraced(function* ({ note, on }: typeof Note.Type) {
@@ -73,7 +86,9 @@ export const bank = (file: Unpacked) => ({
   clientKey: file("keys/web.key"),
   node: (place: Place) =>
     Layer.mergeAll(Layer.empty, ...consumers.map(consumer)).pipe(
-      Layer.provideMerge(CloudNode.layer(RpcGroup.make(Book, BookMine, Login, Post), { cluster, ...place })),
+      Layer.provideMerge(
+        CloudNode.layer(RpcGroup.make(Book, BookMine, Login, Post), { cluster, ...place })
+      ),
       Layer.provide([
         Book.toLayer(book),
         BookMine.toLayer(book),
@@ -84,9 +99,9 @@ export const bank = (file: Unpacked) => ({
 })
 
 export const seenBy = (consumer: string) =>
-  Client.use(({ collection }) => collection(Seen).read({ filter: { _id: consumer } }, patiently)).pipe(
-    Effect.map(({ found }) => found[0]?.document.events ?? [])
-  )
+  Client.use(({ collection }) =>
+    collection(Seen).read({ filter: { _id: consumer } }, patiently)
+  ).pipe(Effect.map(({ found }) => found[0]?.document.events ?? []))
 
 const outcomeOf = <A, E extends { readonly _tag: string }, R>(call: Effect.Effect<A, E, R>) =>
   Effect.match(call, {
@@ -125,10 +140,13 @@ class Forecast extends Persistable.Class<{ payload: { city: string } }>()("Forec
 /** The beginning and the length of two cached values. The second is larger than a document. */
 export const cached = (round: string) =>
   Effect.gen(function* () {
-    const cache = yield* PersistedCache.make((_: Forecast) => Effect.succeed("not cached"), {
-      storeId: "forecasts",
-      timeToLive: () => centuries
-    })
+    const cache = yield* PersistedCache.make(
+      ({ city }: Forecast) => Effect.succeed(`${city} is not cached`),
+      {
+        storeId: "forecasts",
+        timeToLive: () => centuries
+      }
+    )
     return yield* Effect.forEach([`Zürich ${round}`, `large ${round}`], (city) =>
       Effect.map(cache.get(new Forecast({ city })), (text) => `${text.slice(0, 36)} ${text.length}`)
     )

@@ -22,7 +22,11 @@ const expected = expectedOf<{
   readonly three: Rounds.Stored
   readonly backup: Record<"taken" | "recovered", object>
   readonly workflows: LeftWork
-  readonly postgres: { readonly dumpedAt: number; readonly shop: Rounds.Stored; readonly flows: LeftWork }
+  readonly postgres: {
+    readonly dumpedAt: number
+    readonly shop: Rounds.Stored
+    readonly flows: LeftWork
+  }
 }>(release)
 
 const log = { segmentBytes: 1024 * 1024 }

@@ -34,7 +34,9 @@ const allSteps = ({ nextTick, steps }: LeftWork) => {
   const began = (kind: string) => valueOf(steps, `${kind} began`)
   return [
     ...steps,
-    ...completing.filter((kind) => kind !== "finished").map((kind) => `${kind} ended: ${began(kind)}`),
+    ...completing
+      .filter((kind) => kind !== "finished")
+      .map((kind) => `${kind} ended: ${began(kind)}`),
     `busy worked: ${began("busy")}`,
     `undone compensated: ${began("undone")}`,
     "waiting heard: yes",
@@ -100,7 +102,11 @@ const secondStart = Effect.fnUntraced(function* (left: LeftWork) {
   yield* becomes("the steps", withoutNewTicks(left), [...allSteps(left), ...added].toSorted())
 })
 
-export const finishWork = Effect.fnUntraced(function* (key: string, places: Places, left: LeftWork) {
+export const finishWork = Effect.fnUntraced(function* (
+  key: string,
+  places: Places,
+  left: LeftWork
+) {
   yield* onCloud(runner(key), places, firstStart(left))
   yield* onCloud(runner(key), places, secondStart(left))
 })

@@ -10,6 +10,9 @@ import { type Headers, post, request } from "../shared/http.ts"
 import { Me } from "../shared/user.ts"
 import { password } from "./values.ts"
 
+// A public test value. It signs cookies, and in a cloud without a key it also seals outcomes.
+process.env["DISTRI_SECRET"] = "A public secret, only for the record of 0.2.0"
+
 export const auth = BetterAuth.make(Me, {
   emailAndPassword: { enabled: true },
   rateLimit: { enabled: false },

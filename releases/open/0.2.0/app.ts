@@ -18,9 +18,29 @@ const cluster = "record"
 
 const routes = [WhoAmI, Files.SendFile, Files.Attach, Files.Download] as const
 
-const Api = RpcGroup.make(...routes, Search, ListContacts, Buy, BuySecretly, Unlock, Send, Announce, ReadTrace)
+const Api = RpcGroup.make(
+  ...routes,
+  Search,
+  ListContacts,
+  Buy,
+  BuySecretly,
+  Unlock,
+  Send,
+  Announce,
+  ReadTrace
+)
 
-const handlers = Layer.mergeAll(auth.layer, whoAmI, Files.sendFile, Files.attach, Files.download, searchHandlers, outcomeHandlers, jobHandlers, readTrace)
+const handlers = Layer.mergeAll(
+  auth.layer,
+  whoAmI,
+  Files.sendFile,
+  Files.attach,
+  Files.download,
+  searchHandlers,
+  outcomeHandlers,
+  jobHandlers,
+  readTrace
+)
 
 /** `storage` is the folder of the files and backups. */
 export const desk = (storage: string, key?: string) => ({
@@ -34,7 +54,12 @@ export const desk = (storage: string, key?: string) => ({
       storage: FolderStorage.layer(storage),
       backup: { cron: "* * * * *", zone: "UTC", keep: 2 }
     })
-    const gateway = Gateway.layer({ listen: "127.0.0.1:0", services: routes, accounts: auth, stopDelay: 0 })
+    const gateway = Gateway.layer({
+      listen: "127.0.0.1:0",
+      services: routes,
+      accounts: auth,
+      stopDelay: 0
+    })
     // Without `keepFinished`, finished runs and jobs stay for good.
     return Layer.mergeAll(gateway, workers, workflows).pipe(
       Layer.provideMerge(ClusterDistri.layer()),

@@ -30,22 +30,22 @@ const send = Send.toLayer(function* ({ key, names }) {
   }
 })
 
-const deliver =   Parcels.consume(
-    function* ({ key, name, values }) {
-      function* pack() {
-        const label = randomUUID()
-        yield* trace(key, `${name} packed ${label}`)
-        return label
-      }
-      const label = yield* transact("pack", pack, { success: Schema.String })
-      // If their key did not hold them back, the later jobs would overtake this one here.
-      if (name === "claimed") yield* Effect.sleep("300 millis")
-      yield* transact(function* () {
-        yield* trace(key, `${name} delivered ${label}, ${conditionOf(values)}`)
-      })
-    },
-    { concurrency: 8 }
-  )
+const deliver = Parcels.consume(
+  function* ({ key, name, values }) {
+    function* pack() {
+      const label = randomUUID()
+      yield* trace(key, `${name} packed ${label}`)
+      return label
+    }
+    const label = yield* transact("pack", pack, { success: Schema.String })
+    // If their key did not hold them back, the later jobs would overtake this one here.
+    if (name === "claimed") yield* Effect.sleep("300 millis")
+    yield* transact(function* () {
+      yield* trace(key, `${name} delivered ${label}, ${conditionOf(values)}`)
+    })
+  },
+  { concurrency: 8 }
+)
 
 class News extends Topic.make("News", Schema.Struct({ name: Schema.String, values: Lookalikes })) {}
 
@@ -55,9 +55,9 @@ const announce = Announce.toLayer(function* (name) {
   yield* News.publish({ name, values: lookalikes })
 })
 
-const listen =   News.consume("listener", function* ({ name, values }) {
-    yield* trace("news", `${name}, ${conditionOf(values)}`)
-  })
+const listen = News.consume("listener", function* ({ name, values }) {
+  yield* trace("news", `${name}, ${conditionOf(values)}`)
+})
 
 const tick = CronJob.make(
   "tick",
@@ -71,7 +71,7 @@ const tick = CronJob.make(
 
 export const jobHandlers = Layer.mergeAll(send, announce)
 
-export const workers =   Layer.mergeAll(deliver, listen, tick)
+export const workers = Layer.mergeAll(deliver, listen, tick)
 
 export interface Stored {
   readonly busy: string

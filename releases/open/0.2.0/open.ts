@@ -21,8 +21,7 @@ import * as Search from "./search.ts"
 
 const release = "0.2.0"
 
-// Public test values. The secret signs cookies, and in a cloud without a key it also seals outcomes.
-process.env["DISTRI_SECRET"] = "A public secret, only for the record of 0.2.0"
+/** A public test value. */
 const cloudKey = Buffer.from("A public key, only for a record.").toString("base64")
 
 interface Stored {
@@ -37,8 +36,15 @@ interface Stored {
   }>
   readonly news: ReadonlyArray<string>
   readonly ticks: ReadonlyArray<string>
-  readonly documents: ReadonlyArray<{ readonly collection: string; readonly found: StoredCollection["documents"] }>
-  readonly backups: ReadonlyArray<{ readonly file: string; readonly version: number; readonly digest: string }>
+  readonly documents: ReadonlyArray<{
+    readonly collection: string
+    readonly found: StoredCollection["documents"]
+  }>
+  readonly backups: ReadonlyArray<{
+    readonly file: string
+    readonly version: number
+    readonly digest: string
+  }>
   readonly killedAtMs: number
 }
 

@@ -64,43 +64,42 @@ const step = (id: string, name: string, text: string) =>
     { success: Schema.String }
   )
 
-const trip = 
-  Trip.toLayer(
-    Effect.fnUntraced(function* ({ id, kind, values: payload }) {
-      const drawn = yield* draw
-      const flight = yield* Trip.withCompensation(step(id, "book flight", drawn.word), (word) =>
-        Effect.gen(function* () {
-          if (kind === "undoing") yield* nap
-          yield* step(id, "cancel flight", word)
-        })
-      )
-      yield* Trip.withCompensation(step(id, "book hotel", flight), (word) =>
-        Effect.asVoid(step(id, "cancel hotel", word))
-      )
+const trip = Trip.toLayer(
+  Effect.fnUntraced(function* ({ id, kind, values: payload }) {
+    const drawn = yield* draw
+    const flight = yield* Trip.withCompensation(step(id, "book flight", drawn.word), (word) =>
+      Effect.gen(function* () {
+        if (kind === "undoing") yield* nap
+        yield* step(id, "cancel flight", word)
+      })
+    )
+    yield* Trip.withCompensation(step(id, "book hotel", flight), (word) =>
+      Effect.asVoid(step(id, "cancel hotel", word))
+    )
 
-      if (kind === "busy") {
-        yield* Activity.make({ name: "work", execute: Effect.void })
-      }
-      if (["asleep", "started", "undone", "signalled"].includes(kind)) {
-        yield* nap
-      }
-      if (kind === "dormant") {
-        yield* DurableClock.sleep({ name: "for good", duration: centuries })
-      }
-      if (kind === "waiting" || kind === "signalled") {
-        const approval = yield* DurableDeferred.await(Approval)
-        yield* step(id, "hear", conditionOf(approval))
-      }
-      if (kind === "parent") {
-        const result = yield* Excursion.execute({ id, word: flight })
-        yield* step(id, "meet child", result)
-      }
+    if (kind === "busy") {
+      yield* Activity.make({ name: "work", execute: Effect.void })
+    }
+    if (["asleep", "started", "undone", "signalled"].includes(kind)) {
+      yield* nap
+    }
+    if (kind === "dormant") {
+      yield* DurableClock.sleep({ name: "for good", duration: centuries })
+    }
+    if (kind === "waiting" || kind === "signalled") {
+      const approval = yield* DurableDeferred.await(Approval)
+      yield* step(id, "hear", conditionOf(approval))
+    }
+    if (kind === "parent") {
+      const result = yield* Excursion.execute({ id, word: flight })
+      yield* step(id, "meet child", result)
+    }
 
-      if (["failed", "undone", "undoing"].includes(kind)) return yield* Effect.fail(drawn.word)
-      yield* step(id, "unpack", `${conditionOf(payload)}, ${conditionOf(drawn.values)}`)
-      return yield* step(id, "end", drawn.word)
-    })
-  )
+    if (["failed", "undone", "undoing"].includes(kind)) return yield* Effect.fail(drawn.word)
+    yield* step(id, "unpack", `${conditionOf(payload)}, ${conditionOf(drawn.values)}`)
+    return yield* step(id, "end", drawn.word)
+  })
+)
 
 const excursion = Excursion.toLayer(
   Effect.fnUntraced(function* ({ id, word }) {
@@ -110,10 +109,12 @@ const excursion = Excursion.toLayer(
   })
 )
 
-export const workflows =  Layer.mergeAll(trip, excursion)
+export const workflows = Layer.mergeAll(trip, excursion)
 
 export interface Stored {
-  readonly runs: ReadonlyArray<Record<"id" | "executionId" | "word", string> & { readonly kind: Kind }>
+  readonly runs: ReadonlyArray<
+    Record<"id" | "executionId" | "word", string> & { readonly kind: Kind }
+  >
   /** Completes the deferred of the run `waiting`. */
   readonly token: DurableDeferred.Token
 }

@@ -23,7 +23,8 @@ export const makeAuth = (mailbox: Mailbox) =>
   BetterAuth.make(Me, {
     emailAndPassword: { enabled: true, resetPasswordTokenExpiresIn: expiresIn },
     rateLimit: { enabled: false },
-    mail: ({ kind, to, subject, text, url }) => Effect.sync(() => mailbox.push({ kind, to, subject, text, url })),
+    mail: ({ kind, to, subject, text, url }) =>
+      Effect.sync(() => mailbox.push({ kind, to, subject, text, url })),
     plugins: [
       emailOTP({
         expiresIn,

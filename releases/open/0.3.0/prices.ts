@@ -25,7 +25,11 @@ export const pricesFrom = PricesFrom.toLayer((cents) =>
   db(Prices).find({ filter: { amount: { $gte: cents } }, sort: [["amount", 1]], limit: 1000 })
 )
 
-const inCents = Array.makeBy(400, (index) => ({ _id: String(index).padStart(4, "0"), amount: (index + 1) * 100, version: 2 }))
+const inCents = Array.makeBy(400, (index) => ({
+  _id: String(index).padStart(4, "0"),
+  amount: (index + 1) * 100,
+  version: 2
+}))
 
 /** A query filters and sorts by cents, in whichever form a price is stored. */
 export const check = Effect.gen(function* () {

@@ -78,51 +78,54 @@ const bookHotelSlowly = (kind: string) =>
 const decide = Activity.make({ name: "decide", execute: Effect.sleep("3 seconds") })
 
 const undoHotel = (kind: string) =>
-    Effect.fnUntraced(function* (number: string) {
-      yield* step(kind, "cancel hotel", number)
-      if (kind === "job") return yield* DurableQueue.process(Refunds, { kind, number })
-      yield* Activity.make({ name: "call bank", execute: Effect.void })
-      yield* step(kind, "refund hotel", number)
-    })
+  Effect.fnUntraced(function* (number: string) {
+    yield* step(kind, "cancel hotel", number)
+    if (kind === "job") return yield* DurableQueue.process(Refunds, { kind, number })
+    yield* Activity.make({ name: "call bank", execute: Effect.void })
+    yield* step(kind, "refund hotel", number)
+  })
 
-  const trip = Trip.toLayer(
-    Effect.fnUntraced(function* ({ kind }) {
-      yield* bookWithUndo(kind, "flight")
-      const hotel = Effect.asVoid(Trip.withCompensation(bookHotelSlowly(kind), undoHotel(kind)))
-      const failure = Effect.andThen(bookWithUndo(kind, "car"), Effect.fail(`no visa for ${kind}`))
+const trip = Trip.toLayer(
+  Effect.fnUntraced(function* ({ kind }) {
+    yield* bookWithUndo(kind, "flight")
+    const hotel = Effect.asVoid(Trip.withCompensation(bookHotelSlowly(kind), undoHotel(kind)))
+    const failure = Effect.andThen(bookWithUndo(kind, "car"), Effect.fail(`no visa for ${kind}`))
 
-      if (kind === "parallel" || kind === "child") {
-        const branch = kind === "child" ? Stay.execute({ kind }) : hotel
-        yield* Effect.all([branch, Effect.andThen(decide, failure)], { concurrency: 2 })
-      } else if (kind === "race") {
-        yield* DurableDeferred.raceAll({
-          name: "race",
-          success: Schema.Void,
-          error: Schema.Never,
-          effects: [hotel, decide]
-        })
-        yield* failure
-      } else {
-        yield* Effect.andThen(hotel, failure)
-      }
-    })
-  )
+    if (kind === "parallel" || kind === "child") {
+      const branch = kind === "child" ? Stay.execute({ kind }) : hotel
+      yield* Effect.all([branch, Effect.andThen(decide, failure)], { concurrency: 2 })
+    } else if (kind === "race") {
+      yield* DurableDeferred.raceAll({
+        name: "race",
+        success: Schema.Void,
+        error: Schema.Never,
+        effects: [hotel, decide]
+      })
+      yield* failure
+    } else {
+      yield* Effect.andThen(hotel, failure)
+    }
+  })
+)
 
-  const stay = Stay.toLayer(
-    Effect.fnUntraced(function* ({ kind }) {
-      yield* Stay.withCompensation(book(kind, "hotel"), undoHotel(kind))
-      yield* DurableClock.sleep({ name: "stay", duration: "73000 days" })
-    })
-  )
+const stay = Stay.toLayer(
+  Effect.fnUntraced(function* ({ kind }) {
+    yield* Stay.withCompensation(book(kind, "hotel"), undoHotel(kind))
+    yield* DurableClock.sleep({ name: "stay", duration: "73000 days" })
+  })
+)
 
-  const refund = DurableQueue.worker(Refunds, ({ kind, number }) =>
-    step(kind, "refund hotel", number)
-  )
+const refund = DurableQueue.worker(Refunds, ({ kind, number }) =>
+  step(kind, "refund hotel", number)
+)
 
 export const workflows = Layer.mergeAll(trip, stay, refund)
 
 /** The trace of each run at the kill. */
-export type Stored = ReadonlyArray<{ readonly kind: (typeof kinds)[number]; readonly lines: ReadonlyArray<string> }>
+export type Stored = ReadonlyArray<{
+  readonly kind: (typeof kinds)[number]
+  readonly lines: ReadonlyArray<string>
+}>
 
 /** The cloud has to find the runs by itself, so each is awaited only after it has ended. */
 export const checkFinished = Effect.fnUntraced(function* (stored: Stored) {

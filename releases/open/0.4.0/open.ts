@@ -32,15 +32,14 @@ const traces = (...steps: ReadonlyArray<string>) =>
     lines: steps.map((step) => `${step} ${idempotencyKey}`)
   }))
 
-const at = (history: string, version: number) => [
-  "--history",
-  history,
-  "--at",
-  `v${version}`
-]
+const at = (history: string, version: number) => ["--history", history, "--at", `v${version}`]
 
 /** Asserts the documents of each collection after a restore, and returns the restored version. */
-const restores = Effect.fnUntraced(function* (storage: string, flags: ReadonlyArray<string>, collections: object) {
+const restores = Effect.fnUntraced(function* (
+  storage: string,
+  flags: ReadonlyArray<string>,
+  collections: object
+) {
   const { backup } = yield* restore(storage, flags)
   for (const [name, documents] of Object.entries(collections))
     has(name, yield* documentsIn(backup, name), documents)
@@ -51,7 +50,12 @@ const restores = Effect.fnUntraced(function* (storage: string, flags: ReadonlyAr
 const histories = Effect.gen(function* () {
   const storage = (yield* unpack(release, "cloud"))("storage")
   const members = [oldMember("ada"), oldMember("bob")]
-  const withOrders = (...own: ReadonlyArray<object>) => ({ ...withProjects(projectIds), members, orders: [orders.shared, ...own], traces: [] })
+  const withOrders = (...own: ReadonlyArray<object>) => ({
+    ...withProjects(projectIds),
+    members,
+    orders: [orders.shared, ...own],
+    traces: []
+  })
   const latest = {
     ...withOrders(...orders.second),
     ...withProjects(["kept", "killed"]),

@@ -46,7 +46,11 @@ export const abandoned = Effect.gen(function* () {
 
   const node = (place: Place) => app.node({ ...place, storage: FolderStorage.layer(storage) })
   const places = alone({ data: file("data") })
-  yield* onCloud({ cluster, node }, places, Effect.andThen(add("orders", { _id: "later" }), archived))
+  yield* onCloud(
+    { cluster, node },
+    places,
+    Effect.andThen(add("orders", { _id: "later" }), archived)
+  )
   const orders = yield* onCloud({ cluster, node }, places, storedIn("orders"))
   same("the orders", orders, ordersOf("kept", "later", "new"))
 })

@@ -33,10 +33,19 @@ const app = App.make({
 const cloud = { cluster: "record", node: (place: Place) => app.node(place) }
 
 const firstStart = (stored: Stored) =>
-  Effect.all([Search.searchesVectors(stored), Queues.finishesRenders(stored.begun), Queues.keepsPauses, Queues.resumes])
+  Effect.all([
+    Search.searchesVectors(stored),
+    Queues.finishesRenders(stored.begun),
+    Queues.keepsPauses,
+    Queues.resumes
+  ])
 
 const secondStart = (stored: Stored) =>
-  Effect.all([Search.hasNewVectors(stored), Queues.finishesRenders(stored.begun), Queues.finishesResumedJobs])
+  Effect.all([
+    Search.hasNewVectors(stored),
+    Queues.finishesRenders(stored.begun),
+    Queues.finishesResumedJobs
+  ])
 
 const folder = Effect.gen(function* () {
   const stored = expected.folder
@@ -44,9 +53,17 @@ const folder = Effect.gen(function* () {
   const places = alone({ data: file("data"), log: { segmentBytes: 256 * 1024 } })
   // The stored rates and the hold last for a day.
   yield* setDate(stored.timeMs, "1 hour")
-  yield* onCloud(cloud, places, Effect.all([Search.searchesText, firstStart(stored), Queues.keepsRates]))
+  yield* onCloud(
+    cloud,
+    places,
+    Effect.all([Search.searchesText, firstStart(stored), Queues.keepsRates])
+  )
   yield* setDate(stored.timeMs, "2 days")
-  yield* onCloud(cloud, places, Effect.all([Search.searchesText, secondStart(stored), Queues.finishesTimedJobs]))
+  yield* onCloud(
+    cloud,
+    places,
+    Effect.all([Search.searchesText, secondStart(stored), Queues.finishesTimedJobs])
+  )
   nothingIsQuarantined(file)
 })
 

@@ -23,7 +23,9 @@ const queues = {
 type QueueName = keyof typeof queues
 
 /** Offers the job `b2`. */
-export class Offer extends Mutation.make("Offer", { payload: Schema.Literals(["imports", "tags"]) }) {}
+export class Offer extends Mutation.make("Offer", {
+  payload: Schema.Literals(["imports", "tags"])
+}) {}
 
 /** Resumes `mails`, and the group `a` of `imports`. Returns whether each was paused. */
 export class Resume extends Mutation.make("Resume", { success: Schema.Array(Schema.Boolean) }) {}
@@ -41,7 +43,8 @@ const options = { concurrency: 4 }
 
 export const workers = [
   queues.renders.consume(function* (job, { idempotencyKey }) {
-    const step = (name: string) => transact(name, () => trace("renders", `${name} ${job} ${idempotencyKey}`))
+    const step = (name: string) =>
+      transact(name, () => trace("renders", `${name} ${job} ${idempotencyKey}`))
     renders.most = Math.max(renders.most, ++renders.running)
     yield* Effect.all([step("begin"), Effect.sleep("200 millis"), step("end")]).pipe(
       Effect.ensuring(Effect.sync(() => renders.running--))
@@ -108,7 +111,10 @@ export const keepsRates = Effect.gen(function* () {
   same("the hooks", yield* traceOf("hooks"), [])
   yield* pendingReach("reports", [{ id: "a4", waitsFor: "rate" }])
   yield* pendingReach("tags", [{ id: "a4", group: "a", waitsFor: "rate" }])
-  yield* pendingReach("hooks", [{ id: "a1", attempts: 1 }, { id: "a2", attempts: 0, waitsFor: "rate" }])
+  yield* pendingReach("hooks", [
+    { id: "a1", attempts: 1 },
+    { id: "a2", attempts: 0, waitsFor: "rate" }
+  ])
 })
 
 export const finishesTimedJobs = Effect.gen(function* () {

@@ -33,9 +33,7 @@ export class Nearest extends Query.make("Nearest", {
 
 /** A fixed direction for each seed. */
 const vectorOf = (seed: number) =>
-  Vector.from(
-    Array.from({ length: dimensions }, (_, at) => (((seed + 3) * (at + 5) ** 2) % 101) - 50)
-  )
+  Vector.from(Array.makeBy(dimensions, (at) => (((seed + 3) * (at + 5) ** 2) % 101) - 50))
 
 const idOf = (number: number) => String(number).padStart(3, "0")
 
@@ -60,7 +58,9 @@ export interface Stored {
 }
 
 const ranks = (expected: ReadonlyArray<object>, cursor?: string) =>
-  Effect.map(call(Nearest, { limit: 100, cursor }), ({ documents }) => has("the ranking", documents, expected))
+  Effect.map(call(Nearest, { limit: 100, cursor }), ({ documents }) =>
+    has("the ranking", documents, expected)
+  )
 
 export const hasNewVectors = ({ ranking }: Stored) => ranks([{ _id: "050" }, ...ranking.slice(1)])
 
@@ -80,11 +80,14 @@ export const searchesVectors = Effect.fnUntraced(function* (stored: Stored) {
 /** Each article begins one word later. Together, they are just enough for an index cache. */
 const article = (number: number) => ({
   _id: idOf(number),
-  text: Array.from({ length: 1050 }, (_, at) => `w${1000 + number + at}`).join(" ")
+  text: Array.makeBy(1050, (at) => `w${1000 + number + at}`).join(" ")
 })
 
 /** 0 is deleted before the snapshot. The log deletes 1, rewrites 2, and adds 100. */
-const remainingArticles = [{ _id: "002", text: "rewritten w2100" }, ...Array.range(3, 100).map(article)]
+const remainingArticles = [
+  { _id: "002", text: "rewritten w2100" },
+  ...Array.range(3, 100).map(article)
+]
 
 /** A release may build the index instead of loading its cache, but must find the same. */
 export const searchesText = Effect.gen(function* () {
@@ -93,7 +96,8 @@ export const searchesText = Effect.gen(function* () {
   for (const word of ["w1000", "w1002", "w1007", "w1600", "w2100", "w2149", "rewritten"]) {
     const filter = { $search: { text: word, fields: ["text"] } } as const
     has("the plan", yield* articles.explain({ filter }, patiently), { index: "words" })
-    same(word,
+    same(
+      word,
       (yield* articles.distinct("_id", filter, patiently)).toSorted(),
       remainingArticles.filter(({ text }) => text.split(" ").includes(word)).map(({ _id }) => _id)
     )

@@ -29,7 +29,13 @@ export const unpack = Effect.fnUntraced(function* (
 ) {
   const folder = yield* newFolder
   for (const name of names)
-    execFileSync("tar", ["--no-same-owner", "-xzf", fileOf(release, `${name}.tar.gz`), "-C", folder])
+    execFileSync("tar", [
+      "--no-same-owner",
+      "-xzf",
+      fileOf(release, `${name}.tar.gz`),
+      "-C",
+      folder
+    ])
   return (...parts: ReadonlyArray<string>) => path.join(folder, ...parts)
 })
 

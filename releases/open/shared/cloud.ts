@@ -44,8 +44,8 @@ export interface Cloud<Provided> {
   readonly node: (place: Place) => Layer.Layer<Provided | CloudNode | Database, unknown, Platform>
   /** The cloud key, or the path of its file. */
   readonly key?: string | undefined
-  /** The key of the program's client. Default: the cloud key. */
-  readonly clientKey?: string
+  /** The key of the program's client. Without one, the program is the operator. */
+  readonly clientKey?: string | undefined
 }
 
 /** A cloud that has only the database. */
@@ -66,14 +66,16 @@ export const addresses = Nodes.useSync((nodes) => nodes.map(({ address }) => add
 const onPlatform = <A, E>(layer: Layer.Layer<A, E, Platform>, key: string | undefined) =>
   Layer.fresh(Layer.provide(layer, key === undefined ? DistriNode.layer : DistriNode.layerKey(key)))
 
-/** Runs a program with a client of the running nodes. Without a key, it is an operator's. */
+/** Runs a program with a client of the running nodes. */
 export const withClient = <A, E, R>(
-  cluster: string,
-  key: string | undefined,
+  { cluster, clientKey, key }: Omit<Cloud<never>, "node">,
   program: Effect.Effect<A, E, R>
 ) =>
   Effect.flatMap(addresses, (seeds) =>
-    Effect.provide(program, onPlatform(Client.layer({ seeds, cluster, operator: !key }), key))
+    Effect.provide(
+      program,
+      onPlatform(Client.layer({ seeds, cluster, operator: !clientKey }), clientKey ?? key)
+    )
   )
 
 /** Starts the nodes, runs the program with the services of the first and a client, and stops them. */
@@ -94,7 +96,7 @@ export const onCloud = <Provided, A, E, R>(
       address: Context.get(context, CloudNode).address,
       database: Context.get(context, Database)
     }))
-    return yield* withClient(cluster, clientKey ?? key, Effect.scoped(program)).pipe(
+    return yield* withClient({ cluster, clientKey, key }, Effect.scoped(program)).pipe(
       Effect.provideService(Nodes, nodes),
       Effect.provideContext(contexts[0]!)
     )

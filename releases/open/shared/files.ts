@@ -45,7 +45,10 @@ export interface Attachment {
   readonly sha256: string
 }
 
-export const checkFile = Effect.fnUntraced(function* ({ id, sha256, type }: Attachment, login: Headers) {
+export const checkFile = Effect.fnUntraced(function* (
+  { id, sha256, type }: Attachment,
+  login: Headers
+) {
   const { status, headers, bytes } = yield* request(`/attachments/${id}`, login)
   const got = { status, type: headers.get("content-type"), sha256: hash("sha256", bytes) }
   has(id, got, { status: 200, type, sha256 })

@@ -54,7 +54,19 @@ const Labels = DurableQueue.make({
 })
 
 export const kinds = [
-  "finished", "failed", "cancelled", "busy", "asleep", "undone", "waiting", "signalled", "queued", "parent", "retried", "started", "dormant"
+  "finished",
+  "failed",
+  "cancelled",
+  "busy",
+  "asleep",
+  "undone",
+  "waiting",
+  "signalled",
+  "queued",
+  "parent",
+  "retried",
+  "started",
+  "dormant"
 ] as const
 
 export type Kind = (typeof kinds)[number]
