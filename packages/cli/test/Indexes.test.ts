@@ -11,18 +11,15 @@ import { distri } from "../src/Distri.ts"
 import * as Program from "../src/Program.ts"
 import { startNode } from "./inProcess.ts"
 
-long(it.live)("[CM16] replaces an index in one write or by a build, and lists a failed build", () =>
+long(it.live)("[CM16] replaces an index by a build, and lists a failed build", () =>
   Effect.gen(function* () {
-    const { context, error, json, succeed, text } = yield* startNode()
-    const { documents } = Context.get(context, Database)
+    const { error, json, succeed, text } = yield* startNode()
     const items = Array.from({ length: 100 }, (_, n) => ({ _id: `\u001b${n}`, n, kind: 1 }))
     yield* succeed("db import items", { stdin: JSON.stringify(items) })
     yield* succeed("db index items kind")
     yield* succeed("db index items n --drop by_kind")
-    assert.isUndefined(yield* documents.builds!(), "a small collection needs no later language")
     assert.include(yield* error("db index items --cancel"), "items has no build to cancel")
 
-    yield* enableBuilds(documents)
     const replaced = yield* succeed("db index items n --unique --drop by_n", { isTTY: true })
     assert.match(replaced.stdout, /by_n +n +yes/)
     assert.include(yield* error("db index items kind --drop typo"), `no index "typo"`)
@@ -37,7 +34,7 @@ long(it.live)("[CM16] replaces an index in one write or by a build, and lists a 
   })
 )
 
-it.live.each([false, true])("[DB65] the commands add what is missing (by builds: %s)", (byBuilds) =>
+it.live("[DB65] the commands add what is missing", () =>
   Effect.gen(function* () {
     const { context, succeed } = yield* startNode()
     const { documents, missingIndexes } = Context.get(context, Database)
@@ -61,7 +58,6 @@ it.live.each([false, true])("[DB65] the commands add what is missing (by builds:
       indexes,
       documentsMax: 9
     })
-    if (byBuilds) yield* enableBuilds(documents)
     yield* Collection.over(documents, Items).add({ a: "a", b: "b", until: new Date(4e12) })
     const commands = missingIndexes!.now().map(({ command }) => command)
     assert.deepStrictEqual(commands, [
@@ -86,7 +82,6 @@ it.live("[CM17] leaves a build running when it is interrupted, and cancels it on
     const { address, context, succeed, text } = node
     const { documents } = Context.get(context, Database)
     yield* succeed("db add items -", { stdin: JSON.stringify({ text: "x".repeat(99_000) }) })
-    yield* enableBuilds(documents)
 
     let written = ""
     const stderr = new Writable({
@@ -115,10 +110,3 @@ it.live("[CM17] leaves a build running when it is interrupted, and cancels it on
     assert.isEmpty(yield* documents.builds!())
   })
 )
-
-/** From now on, the cloud builds every index in the background. */
-const enableBuilds = ({ execute }: Database["Service"]["documents"]) =>
-  Effect.andThen(
-    execute({ _tag: "CreateCollection", collection: "other" }),
-    execute({ _tag: "AlterCollection", collection: "other", background: true })
-  )

@@ -1,6 +1,8 @@
 import { Client, CloudNode, Collection, CurrentRequest, Service } from "@distri/core"
-import { Preview } from "@distri/core/database/node/DatabaseServicesV2"
-import { Watch, WatchText } from "@distri/core/database/protocol/WatchService"
+import { Preview } from "@distri/core/database/protocol/WriteServices"
+import { aliasesOf } from "@distri/core/database/protocol/numberedServices"
+import { Aggregate } from "@distri/core/database/protocol/QueryServices"
+import { Watch } from "@distri/core/database/protocol/WatchService"
 import { WrappedRpcError } from "@distri/core/rpc/Endpoint"
 import { DeadlineExceeded } from "@distri/core/rpc/RpcError"
 import { assert } from "@effect/vitest"
@@ -118,13 +120,34 @@ test("[DB82] [DB83] concurrent and repeated upserts start from the defaults thro
   assert.deepEqual(yield* keyed(), yield* keyed())
 })
 
+test("[QA10] an aggregation of a search is sorted by a computed field, under each name", function* () {
+  const client = yield* (yield* start()).connect()
+  const notes = client.collection(Notes)
+  yield* notes.addAll([{ text: "red tea" }, { text: "green tea" }, { text: "red tea" }])
+  const aggregation = {
+    filter: { $search: { text: "tea", fields: ["text"] } },
+    groupBy: "text",
+    fields: { count: { $count: {} } },
+    sort: [["count", -1]]
+  } as const
+  const expected = [
+    { _id: "red tea", count: 2 },
+    { _id: "green tea", count: 1 }
+  ]
+  assert.deepEqual((yield* notes.aggregate(aggregation)).groups, expected)
+  for (const service of aliasesOf(Aggregate)) {
+    const { groups } = yield* client.call(service, { collection: "notes", ...aggregation })
+    assert.deepEqual(groups, expected)
+  }
+})
+
 test("a text search is paged and followed through the WebSocket", function* () {
   const client = yield* (yield* start()).connect()
   const notes = client.collection(Notes)
   yield* notes.addAll([{ text: "Café" }, { text: "CAFE" }, { text: "tea" }])
   const filter = { text: { $contains: "cafe" } }
   assert.strictEqual(yield* Stream.runCount(notes.stream({ filter }, { limit: 1 })), 2)
-  const polled = yield* client.call(WatchText, { collection: "notes", filter })
+  const polled = yield* client.call(aliasesOf(Watch)[0]!, { collection: "notes", filter })
   assert.strictEqual(polled.node, (yield* client.call(Watch, { collection: "notes" })).node)
   const results = yield* Stream.toQueue(notes.live({ filter }), { capacity: 1 })
   assert.lengthOf((yield* Queue.take(results)).found, 2)

@@ -78,14 +78,13 @@ const getDocuments = Effect.map(Client, ({ documents }) => ({
   execute: (operation: UserOperation) => documents.execute(operation, { timeout: "1 minute" })
 }))
 
-/** Undefined if the cloud has never built in the background. */
-const getBuilds = Effect.flatMap(getDocuments, ({ builds }) => builds?.() ?? Effect.undefined)
+const getBuilds = Effect.flatMap(getDocuments, ({ builds }) => builds())
 
 const buildOf = (collection: string) =>
-  Effect.map(getBuilds, (builds) => builds?.find((each) => each.collection === collection))
+  Effect.map(getBuilds, (builds) => builds.find((each) => each.collection === collection))
 
 const definitionOf = (collection: string) =>
-  Effect.flatMap(getDocuments, ({ describe }) => Effect.map(describe!(collection), (it) => it!))
+  Effect.flatMap(getDocuments, ({ describe }) => describe(collection))
 
 const build = Effect.fnUntraced(function* (operation: IndexBuilds.Operation) {
   const documents = yield* getDocuments
@@ -115,26 +114,14 @@ const replace = Effect.fnUntraced(function* (
   dropped: string,
   created: typeof IndexSchema.Type
 ) {
-  const alter = Effect.gen(function* () {
-    const { indexes, ...options } = yield* definitionOf(collection)
-    const kept = indexes.filter(({ name }) => name !== dropped)
-    if (kept.length === indexes.length)
-      return yield* new IndexNotFound({ collection, index: dropped })
-    const running = yield* buildOf(collection)
-    // The same command again joins its own build.
-    if (running?.indexes.join() !== created.name) yield* noteCancelled(running)
-    yield* build({ _tag: "AlterCollection", collection, ...options, indexes: [...kept, created] })
-  })
-  if ((yield* getBuilds) !== undefined) return yield* alter
-  // Unlike `AlterCollection`, a batch needs no later language of the log, which would prevent a rollback.
-  const operations = [
-    { _tag: "DeleteIndex", collection, index: dropped },
-    { _tag: "CreateIndex", collection, index: created }
-  ] as const
-  yield* (yield* getDocuments).execute({ _tag: "Batch", operations }).pipe(
-    Effect.catchTag("BatchRefused", ({ reason }) => Effect.fail(reason)),
-    Effect.catchTag("LimitReached", () => alter)
-  )
+  const { indexes, ...options } = yield* definitionOf(collection)
+  const kept = indexes.filter(({ name }) => name !== dropped)
+  if (kept.length === indexes.length)
+    return yield* new IndexNotFound({ collection, index: dropped })
+  const running = yield* buildOf(collection)
+  // The same command again joins its own build.
+  if (running?.indexes.join() !== created.name) yield* noteCancelled(running)
+  yield* build({ _tag: "AlterCollection", collection, ...options, indexes: [...kept, created] })
 })
 
 const setExpiry = Effect.fnUntraced(function* (collection: string, expires: string) {

@@ -18,7 +18,7 @@ import {
 import { withOperator } from "./operatorName.ts"
 import { StatsService } from "../cloud/StatsService.ts"
 
-/** Whether some node offers the service. Those of an earlier release may not. */
+/** Whether some node offers the service. That depends on its program, and on the caller's key. */
 export const isOffered = Effect.fnUntraced(function* (
   { call, nodes }: Client["Service"],
   service: { readonly _tag: string }

@@ -52,8 +52,6 @@ interface Subscriber {
   readonly isUnauthenticated: boolean
   /** Whether the subscriber may see the list of collections. */
   readonly seesCollections: boolean
-  /** False for protocol version 1, which has no `Alive` frame. */
-  readonly supportsHeartbeat: boolean
   /** The last report sent to this subscriber about each node. */
   readonly sent: Map<NodeId, UpdateInfo>
   /** A send is waiting for the subscriber to read. */
@@ -120,18 +118,13 @@ export const make = Effect.fnUntraced(function* (
     return isFull && buckets.size < bucketsMax ? openBucket() : smallest!
   }
 
-  return (
-    connection: Connection,
-    protocolVersion: number,
-    caller: Principal = localCaller
-  ): Effect.Effect<never> =>
+  return (connection: Connection, caller: Principal = localCaller): Effect.Effect<never> =>
     Effect.callback(() => {
       const subscriber = {
         connection,
         isNode: caller.identity._tag === "Node",
         isUnauthenticated: caller.identity._tag === "Anonymous" && caller.isLocal !== true,
         seesCollections: maySeeCollections(mayCall, caller),
-        supportsHeartbeat: protocolVersion > 1,
         sent: new Map<NodeId, UpdateInfo>(),
         isBusy: false,
         hasSkippedReport: false
@@ -192,8 +185,7 @@ const makeSender = Effect.fnUntraced(function* (
     const isOwn = info.node === ownNode
     if (subscriber.isUnauthenticated && !isOwn) return false
     // `ownReport` stays the same object until it changes or is due again, so a heartbeat can replace it.
-    const unredacted =
-      subscriber.supportsHeartbeat && isOwn && ownReport !== undefined ? ownReport.info : info
+    const unredacted = isOwn && ownReport !== undefined ? ownReport.info : info
     const report = redact(unredacted, subscriber)
     const sent = subscriber.sent.get(report.node)
     if (status === "down" || sent === report) return false
@@ -219,7 +211,7 @@ const makeSender = Effect.fnUntraced(function* (
   const sendOwnReportOrHeartbeat = (subscriber: Subscriber) => {
     const view = SubscriptionRef.getUnsafe(nodes).get(ownNode)
     if (view === undefined || sendReport(subscriber, view)) return
-    if (subscriber.supportsHeartbeat && !subscriber.isBusy) send(subscriber, heartbeatFrame)
+    if (!subscriber.isBusy) send(subscriber, heartbeatFrame)
   }
 
   return { updateOwnReport, sendOwnReportOrHeartbeat, sendReports }

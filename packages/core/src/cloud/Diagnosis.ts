@@ -5,7 +5,7 @@ import * as Service from "../rpc/Service.ts"
 const Time = Schema.Struct({ party: Schema.String, service: Schema.String, ms: Schema.Number })
 
 /**
- * What `distri stats` shows besides `Stats`. Nodes up to 0.2.0 do not offer it. A *party* is who has asked for
+ * What `distri stats` shows besides `Stats`. A *party* is who has asked for
  * some work, such as `user 17`. Only the operator learns of parties and collections (OB18).
  *
  * A later release may add words to `cause` and `limit`.
@@ -20,7 +20,6 @@ export class Diagnosis extends Service.make("distri/Diagnosis", {
       Schema.Struct({
         /** At 1, writes that add data are refused. */
         utilization: Schema.Number,
-        /** Absent up to 0.5.0. */
         isFull: Schema.optionalKey(Schema.Boolean),
         /** The nearest limit: `maxBytes`, `maxDocuments` or `memory`. */
         limit: Schema.String,

@@ -5,7 +5,6 @@ import * as Service from "../rpc/Service.ts"
 
 /**
  * The servers as one node sees them. Null if its engine reports none, or if the caller may not use the database.
- * Nodes of earlier releases do not offer it.
  *
  * @category services
  */

@@ -48,7 +48,7 @@ export const FailureFilter = Schema.Struct({
 export type FailureFilter = typeof FailureFilter.Type
 
 /**
- * Nodes up to 0.2.0 do not offer it. It is served under any load, since that is when it is needed.
+ * It is served under any load, since that is when it is needed.
  *
  * @category protocols
  */

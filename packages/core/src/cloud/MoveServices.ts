@@ -8,7 +8,6 @@ import * as Effect from "effect/Effect"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
-import * as SubscriptionRef from "effect/SubscriptionRef"
 import type { UserOperation } from "@distri/store/command/Command"
 import * as Base from "@distri/store/state/Base"
 import type { State } from "@distri/store/state/State"
@@ -20,16 +19,12 @@ import * as Snapshots from "../database/node/internal/snapshots.ts"
 import { isSystemCollection } from "../database/node/internal/systemCollections.ts"
 import { RawDatabase } from "../database/node/RawDatabase.ts"
 import { ReadError, WriteError } from "../database/protocol/DatabaseError.ts"
-import { LogMember } from "../log/LogMember.ts"
 import { ReplicatedLog, Unavailable } from "../log/ReplicatedLog.ts"
-import { NodeTable } from "../nodes/NodeTable.ts"
 import { timeLeft } from "../rpc/RequestContext.ts"
 import * as Service from "../rpc/Service.ts"
-import type { NodeId, UpdateInfo } from "../rpc/UpdateInfo.ts"
 import { requireCloudKey } from "./AccessServices.ts"
 import { audit } from "./audit.ts"
 import type { CloudNodeOptions } from "./CloudNode.ts"
-import { isRunning } from "./internal/otherNodes.ts"
 import { isSchedule } from "./internal/storage/options.ts"
 
 /** The document of the hold. A stored format. */
@@ -60,17 +55,13 @@ export const describeHold = (title: string) => ({
     'Once "distri engine move --to URL" has finished, restart all nodes with that URL in DISTRI_ENGINE. If it was interrupted, repeat it, or add --cancel.'
 })
 
-/** A node that offers these services obeys a hold. */
-export const obeysHold = ({ services }: UpdateInfo): boolean =>
-  services.some(({ name }) => name === GetMove._tag)
-
 /** Linearizable. */
 export class GetMove extends Service.make("distri/GetMove", {
   success: Schema.Struct({
     version: LogIndex,
     held: Schema.optionalKey(Schema.Struct({ ...Move.fields, rev: LogIndex })),
     isOnPostgres: Schema.Boolean,
-    /** The members and running nodes that are not known to obey a hold. */
+    /** Always empty. The CLI of 0.6.0 expects it. */
     outdated: Schema.Array(Schema.String),
     /** Of all collections, and of their indexes. */
     totals: Totals,
@@ -112,12 +103,11 @@ export class TakeMoveCopy extends Service.make("distri/TakeMoveCopy", {
 
 export class MoveServices extends RpcGroup.make(GetMove, SetMove, TakeMoveCopy) {}
 
-export const layer = (self: NodeId, options: CloudNodeOptions) =>
+export const layer = (options: CloudNodeOptions) =>
   MoveServices.toLayer(
     Effect.gen(function* () {
       const { documents, host } = yield* RawDatabase
       const { info } = yield* ReplicatedLog
-      const outdated = findOutdated(self, yield* LogMember, yield* NodeTable)
       const { maxScanned } = options.databaseLimits ?? {}
       return {
         "distri/GetMove": Effect.fnUntraced(function* () {
@@ -127,7 +117,7 @@ export const layer = (self: NodeId, options: CloudNodeOptions) =>
             version: state.index,
             ...(found && { held: { ...(found.document as unknown as Move), rev: found.rev } }),
             isOnPostgres: host!.isExternal,
-            outdated: yield* outdated,
+            outdated: [],
             totals: totalsOf(state),
             ...(maxScanned !== undefined && { maxScanned }),
             optionIssues: optionIssuesOf(options)
@@ -176,17 +166,6 @@ const toOperation = (ifRev: LogIndex | undefined, move: Move | undefined): UserO
   return { _tag: "Batch", operations }
 }
 
-/** A member counts even while it is down, because it may return and lead. */
-const findOutdated = (self: NodeId, member: LogMember["Service"], table: NodeTable["Service"]) =>
-  Effect.map(member.status, ({ learners, voters }) => {
-    const views = SubscriptionRef.getUnsafe(table.nodes)
-    const running = [...views.values()].filter(isRunning).map(({ info }) => info.node)
-    return [...new Set([...voters, ...learners, ...running])].filter((node) => {
-      const view = views.get(node as NodeId)
-      return node !== self && !(view && obeysHold(view.info))
-    })
-  })
-
 const totalsOf = (state: State): typeof Totals.Type => {
   const indexes = Array.from(Tree.entries(state.collections), ([, each]) => each.indexes).flat()
   const entryBytes = indexes.reduce((sum, { bytes }) => sum + bytes, 0)
@@ -203,10 +182,9 @@ const totalsOf = (state: State): typeof Totals.Type => {
   }
 }
 
-const optionIssuesOf = ({ backup, databaseLimits, language = 3, log }: CloudNodeOptions) =>
+const optionIssuesOf = ({ backup, databaseLimits, log }: CloudNodeOptions) =>
   [
     log !== undefined && "log is refused; remove it",
-    language < 3 && "language below 3 is refused; remove it",
     databaseLimits?.maxResultBytes !== undefined &&
       "databaseLimits.maxResultBytes is refused; remove it",
     (databaseLimits?.maxDocuments ?? databaseLimits?.maxBytes) !== undefined &&

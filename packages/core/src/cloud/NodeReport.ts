@@ -120,12 +120,12 @@ export const layerStats = Layer.mergeAll(
       const { documents, slowQueries } = yield* Database
       // A local read fails only while the replica is damaged.
       const builds = yield* Effect.orElseSucceed(
-        documents.builds?.({ consistency: "local" }) ?? Effect.undefined,
-        () => undefined
+        documents.builds({ consistency: "local" }),
+        () => []
       )
       return {
         slowQueries: slowQueries?.list() ?? [],
-        builds: (builds ?? []).map(({ failure, ...status }) => ({
+        builds: builds.map(({ failure, ...status }) => ({
           ...status,
           ...(failure !== undefined && { failure: failure.message })
         }))

@@ -19,7 +19,7 @@ export { StatsService }
  */
 export class PublicServices extends RpcGroup.make(StatsService) {}
 
-/** Like `StatsService`, with more fields. Nodes of earlier releases do not offer it. @category services */
+/** Like `StatsService`, with more fields. @category services */
 export class DetailedStats extends Service.make("distri/DetailedStats", {
   success: DetailedStatsSchema,
   repeat: "read",
@@ -27,7 +27,7 @@ export class DetailedStats extends Service.make("distri/DetailedStats", {
 }) {}
 
 /**
- * What the dashboard needs besides `DetailedStats`. Nodes of earlier releases do not offer it.
+ * What the dashboard needs besides `DetailedStats`.
  *
  * @category services
  */

@@ -4,7 +4,6 @@ import * as Service from "../rpc/Service.ts"
 
 /**
  * The fields of `IntegrityStatus`, and the digests that the nodes compare. Null if an engine keeps the documents.
- * Nodes of earlier releases do not offer it.
  *
  * @category services
  */

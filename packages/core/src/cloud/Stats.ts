@@ -94,7 +94,7 @@ export const usesExternalEngine = ({ term, voters }: Stats): boolean =>
   term > 0 && voters.length === 0
 
 /**
- * `Stats` with more fields. They are separate because earlier releases reject a changed `Stats` schema.
+ * `Stats` with more fields. They are separate because the schema of `Stats` is a wire format.
  *
  * @category schemas
  */

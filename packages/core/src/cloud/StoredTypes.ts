@@ -44,7 +44,7 @@ export const StoredTypes = Schema.Struct({
   current: StoredType,
   /** What the collection's upgrades take. */
   earlier: StoredType,
-  /** The top-level fields of `current` whose values an upgrade may change. Nodes of 0.5.0 omit it. */
+  /** The top-level fields of `current` whose values an upgrade may change. */
   converted: Schema.optionalKey(Schema.Array(Schema.String))
 })
 export type StoredTypes = typeof StoredTypes.Type

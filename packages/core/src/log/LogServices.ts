@@ -108,7 +108,7 @@ export type Health = typeof Health.Type
 
 /**
  * Tells the leader the state of the caller's disk, and returns the leader's view once it differs from
- * `known`, or after 20 s. Nodes of earlier releases do not offer it.
+ * `known`, or after 20 s.
  *
  * @category protocols
  */
@@ -165,8 +165,7 @@ export class AppendEntry extends Service.make("AppendEntry", {
 }) {}
 
 /**
- * Like `AppendEntry`, for several entries, and returns the index or the error of each. Nodes of release 0.2.0 and
- * earlier do not offer it.
+ * Like `AppendEntry`, for several entries, and returns the index or the error of each.
  *
  * @category protocols
  */

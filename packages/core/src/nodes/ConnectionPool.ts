@@ -8,6 +8,7 @@
  */
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
+import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Random from "effect/Random"
@@ -57,6 +58,8 @@ export class ConnectionPool extends Context.Service<
      * `ConnectionPool.layer` always provides it; a test double may omit it.
      */
     readonly keepOnly?: (isNeeded: (node: NodeId) => boolean) => Effect.Effect<void>
+    /** Succeeds once a dial has found a node of a release that is too old (CL28). */
+    readonly awaitOldRelease: Effect.Effect<Unreachable>
     /** The connection to `address`, dialled if there is none. Callers share one attempt. */
     readonly connect: (address: Address.Address) => Effect.Effect<ClientConnection, OpenError>
     /**
@@ -97,7 +100,8 @@ const make = Effect.fnUntraced(function* (options: ConnectionPoolOptions) {
   const clock = yield* Clock.Clock
   const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
   const book = new AddressBook(options.seeds)
-  const dial = yield* makeDial(options.hello, book, nowMs)
+  const oldRelease = Deferred.makeUnsafe<Unreachable>()
+  const dial = yield* makeDial(options.hello, book, nowMs, oldRelease)
 
   /**
    * Copies addresses from the NodeTable. Includes nodes without a recent report: they may be alive, but not
@@ -142,6 +146,7 @@ const make = Effect.fnUntraced(function* (options: ConnectionPoolOptions) {
   })
 
   return ConnectionPool.of({
+    awaitOldRelease: Deferred.await(oldRelease),
     connected: () => book.connections,
     connectToNode,
     nodeAt: (address) => book.nodeAt(address),

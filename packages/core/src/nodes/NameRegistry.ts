@@ -40,22 +40,6 @@ export class NameTaken extends Schema.TaggedError<NameTaken>()("NameTaken", {
 }
 
 /**
- * The cloud has a node of Distri's first release. That release treats node names as addresses, and stops when
- * it dials a name that is not an address.
- *
- * @category errors
- * @since 0.1.0
- */
-export class NamesNotKnown extends Schema.TaggedError<NamesNotKnown>()("NamesNotKnown", {
-  name: Schema.String,
-  address: Schema.String
-}) {
-  override get message() {
-    return `the node at ${this.address} runs a release without node names and could not find "${this.name}"; start this node without a name, at its previous address, until all nodes are upgraded`
-  }
-}
-
-/**
  * @category services
  * @since 0.1.0
  */
@@ -75,19 +59,13 @@ export class NameRegistry extends Context.Service<
     /** Forgets a closed connection. A name is released with the last connection of its process. */
     readonly release: (inbound: InboundConnection) => void
     /**
-     * If this node must not communicate with the process of `report`, returns the reason. If the reason is
-     * that the process does not support names, also makes the effect `unsupported` fail.
+     * If this node must not communicate with the process of `report`, returns the reason.
      */
     readonly rejectionReason: (report: UpdateInfo) => string | undefined
     /** Checks for a conflict after node `from` has sent a report that carries this node's name. */
     readonly checkOwnName: (report: UpdateInfo, from: NodeId) => Effect.Effect<void>
     /** Fails once this node must give up its name to another process. */
     readonly conflict: Effect.Effect<never, NameTaken>
-    /**
-     * Fails once this node has a name other than its address, and meets a node whose release does not support
-     * names.
-     */
-    readonly unsupported: Effect.Effect<never, NamesNotKnown>
   }
 >()("@distri/core/nodes/Names") {
   static readonly layer = (
@@ -107,26 +85,16 @@ const make = Effect.fnUntraced(function* (options: Options) {
   /** The current report of this node. */
   const ownReport = () => SubscriptionRef.getUnsafe(nodes).get(self.node)?.info ?? self
   const { claim, release, findRival } = yield* makeHolderTable(self, ownReport)
-  const unsupported = yield* Deferred.make<never, NamesNotKnown>()
 
   const rejectionReason = (report: UpdateInfo) => {
-    const { address, node, protocol } = report
-    const hasCustomName = self.node !== self.address
-    const isFirstRelease = protocol.max === 1
-    if (hasCustomName && isFirstRelease) {
-      const error = new NamesNotKnown({ name: self.node, address })
-      Deferred.doneUnsafe(unsupported, Effect.fail(error))
-      return error.message
-    }
     // A conflict over this node's own name is handled by `checkOwnName`.
-    const rival = node === self.node ? undefined : findRival(report)
+    const rival = report.node === self.node ? undefined : findRival(report)
     return rival === undefined ? undefined : conflictMessage(rival)
   }
 
   return NameRegistry.of({
     self,
     rejectionReason,
-    unsupported: Deferred.await(unsupported),
     claim,
     release,
     ...(yield* makeConflictCheck(options, ownReport))

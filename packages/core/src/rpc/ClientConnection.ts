@@ -102,8 +102,6 @@ export interface OpenStream {
 export interface ClientConnection {
   /** The id that the node sent in the handshake. */
   readonly node: NodeId
-  /** The negotiated protocol version. */
-  readonly protocol: number
   /** True if the node's reports (UpdateInfo) list only the services that this process may call. */
   readonly filtersServices: boolean
   /**
@@ -220,20 +218,18 @@ const inlinePartOf = (body: Uint8Array) => (body.length <= Wire.inlineMaxBytes ?
 const startConnection = Effect.fnUntraced(function* (
   connection: Connection,
   node: NodeId,
-  { limits, protocol, earlyFrames, remoteHello }: Handshake.Negotiated,
+  { limits, earlyFrames, remoteHello }: Handshake.Negotiated,
   { onHeartbeat, onReport, replyMaxBytes = Infinity, sendsLog = false }: Options
 ) {
   const clock = yield* Clock.Clock
   const fork = Effect.runForkWith(yield* Effect.context<never>())
   const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
-  const headCodec = Wire.headCodecOf(protocol)
   const push: Push = (head, body = noBytes, headBytes = head.length) => {
     if (offer(connection, head, headBytes, body)) return
     fork(Effect.ignore(connection.send(head.slice(0, headBytes), body)))
   }
   let lastReceivedMs = nowMs()
   const pending: PendingRequests = new PendingRequests({
-    headCodec,
     limits,
     replyMaxBytes,
     onReport: (info, ageMs) => onReport(info, ageMs, node),
@@ -244,7 +240,7 @@ const startConnection = Effect.fnUntraced(function* (
     send: (id, request) => {
       const [head, body] = [request.head(), inlinePartOf(request.body)]
       if (connection.pass?.({ _tag: "Request", id, head, body } satisfies Wire.Message)) return
-      const headBytes = Wire.writeRequest(headCodec, id, head)
+      const headBytes = Wire.writeRequest(id, head)
       push(Wire.headBuffer, body, headBytes)
     },
     open: (id) => ({
@@ -281,7 +277,7 @@ const startConnection = Effect.fnUntraced(function* (
   )
 
   const filtersServices = remoteHello.tellsPart === true
-  const client = make({ connection, closed, node, pending, protocol, push, filtersServices })
+  const client = make({ connection, closed, node, pending, push, filtersServices })
   // No request has id 0, so interrupting it only resets the node's idle timeout.
   const sendKeepalive = () => push(Wire.encodeInterrupt(0))
   const heardAtMs = () => (sendsLog ? undefined : pending.unansweredSinceMs) ?? lastReceivedMs
@@ -298,7 +294,6 @@ const make = ({
   closed,
   node,
   pending,
-  protocol,
   push,
   filtersServices
 }: {
@@ -306,7 +301,6 @@ const make = ({
   readonly closed: Deferred.Deferred<void>
   readonly node: NodeId
   readonly pending: PendingRequests
-  readonly protocol: number
   readonly push: Push
   readonly filtersServices: boolean
 }): ClientConnection => {
@@ -318,7 +312,6 @@ const make = ({
     )
   return {
     node,
-    protocol,
     filtersServices,
     awaitIdle: Effect.gen(function* () {
       while (pending.size > 0) yield* Effect.sleep("10 millis")
@@ -416,7 +409,7 @@ const sendChunks = (
   body: Uint8Array
 ): Effect.Effect<void, ConnectionLost> =>
   Effect.gen(function* () {
-    for (const part of Wire.chunks(body, /* from */ 0)) {
+    for (const part of Wire.chunks(body)) {
       // The reply can arrive before the last chunk is sent, for example if the node starts draining.
       if (!pending.has(id)) return
       yield* connection.send(Wire.encodeChunk(id), part)

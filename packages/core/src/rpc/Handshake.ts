@@ -11,14 +11,15 @@ import { NodeId } from "./UpdateInfo.ts"
 import { type Connection, limitNext } from "../transport/Transport.ts"
 import { VersionMismatch } from "./RpcError.ts"
 
-/**
- * The protocol versions that this release supports. A connection uses the newest version that both sides
- * support. The first release supports only version 1, which encodes requests and replies differently
- * (`Head.ts`).
- */
-export const protocol = { min: 1, max: 2 }
-/** The version of this release. It is only displayed, never compared. */
+/** The protocol versions that this release supports. The ranges of two sides must overlap. */
+export const protocol = { min: 2, max: 2 }
+/** The version of this release. */
 export const release = "0.6.0"
+/**
+ * The oldest release that this one talks to (CL28). Earlier ones have the same protocol, but would skip triggers,
+ * bounds and holds.
+ */
+export const oldestRelease = "0.6.0"
 
 const helloMaxBytes = 4096
 
@@ -30,8 +31,8 @@ const ConnectionLimits = Schema.Struct({
 /** @category models */
 export type ConnectionLimits = typeof ConnectionLimits.Type
 
-/** Assumed if a hello has no `limits`. The first release has these limits, but does not send them. */
-const firstReleaseLimits: ConnectionLimits = { requests: 256, bytes: 64 * 1024 * 1024 }
+/** Assumed if a hello has no `limits`, as that of a client. */
+const defaultLimits: ConnectionLimits = { requests: 256, bytes: 64 * 1024 * 1024 }
 
 /**
  * The first frame that each side sends.
@@ -111,7 +112,7 @@ export class HelloRefused extends Schema.TaggedError<HelloRefused>()("HelloRefus
 
 /**
  * Sent instead of a hello. If the versions or clouds are incompatible, the frame has only `refused`. For any
- * other rejection it has `why`, and `refused` repeats the reason, because the first release ignores `why`.
+ * other rejection it has `why`, and `refused` repeats the reason.
  */
 const RejectionFrame = Schema.Struct({
   refused: VersionMismatch,
@@ -139,7 +140,7 @@ export const reject = (connection: Connection, why: Rejection): Effect.Effect<vo
 }
 
 /**
- * The result of a handshake: the other side's hello and `limits`, the agreed `protocol` version, and the
+ * The result of a handshake: the other side's hello and `limits`, and the
  * `earlyFrames` that arrived together with the hello.
  *
  * @category models
@@ -147,7 +148,6 @@ export const reject = (connection: Connection, why: Rejection): Effect.Effect<vo
 export interface Negotiated {
   readonly remoteHello: Hello
   readonly limits: ConnectionLimits
-  readonly protocol: number
   readonly earlyFrames: ReadonlyArray<Uint8Array>
 }
 
@@ -205,20 +205,35 @@ const negotiate = Effect.fnUntraced(function* (connection: Connection, ours: Hel
   const [first, ...earlyFrames] = yield* connection.receive
   const theirs = yield* decodeFirstFrame(connection.remote, first)
   if ("refused" in theirs) return yield* failWithRejection(connection, theirs)
+  if (isTooOld(theirs)) return yield* refuseOldRelease(connection, theirs)
   const mismatch = findMismatch(ours, theirs)
   if (mismatch !== undefined) {
     yield* Effect.ignore(send(connection, { refused: mismatch }))
     return yield* mismatch
   }
-  const { limits = firstReleaseLimits } = theirs
+  const { limits = defaultLimits } = theirs
   const negotiated: Negotiated = {
     remoteHello: theirs,
     limits,
-    protocol: Math.min(protocol.max, theirs.protocol.max),
     earlyFrames
   }
   return negotiated
 })
+
+const isTooOld = (hello: Hello) =>
+  hello.release.localeCompare(oldestRelease, "en", { numeric: true }) < 0
+
+/**
+ * The other side would add advice of its own to a mismatch, so it gets a rejection. With its `name` on the deny list,
+ * a node that no other accepts also stops. On an external engine it could otherwise keep writing.
+ */
+const refuseOldRelease = (connection: Connection, { node, release: theirs }: Hello) => {
+  const reason = `this cloud needs Distri ${oldestRelease} or later, but the caller runs ${theirs}; upgrade it to ${oldestRelease} first, or stop all old nodes and start them with this release`
+  return Effect.andThen(
+    reject(connection, { reason, ...(node !== undefined && { name: `node/${node}` }) }),
+    new VersionMismatch({ what: "the release", ours: release, theirs })
+  )
+}
 
 /** Swaps `ours` and `theirs`, because the other side wrote them from its own point of view. */
 const failWithRejection = (

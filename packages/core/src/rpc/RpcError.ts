@@ -104,7 +104,7 @@ export class NotAuthorized extends Schema.TaggedError<NotAuthorized>()("NotAutho
 }
 
 /**
- * The two sides are incompatible. `what` names the difference, such as `protocol`, `cloud` (its name),
+ * The two sides are incompatible. `what` names the difference, such as `the release`, `cloud` (its name),
  * `the kind of <service>` (whether and which way it streams), or a path in a service's schemas. If `started`
  * is true, the handler ran, and a result, error or stream item did not match the receiver's schema.
  *
@@ -126,6 +126,8 @@ export class VersionMismatch extends Schema.TaggedError<VersionMismatch>()("Vers
 
 const adviceFor = (what: string): string => {
   if (what === "cloud") return "give both sides the same cloud name (cluster)"
+  if (what === "the release" || what === "protocol")
+    return "upgrade the older side one release at a time, or stop all of its nodes and start them with the newer release"
   if (what.startsWith("the kind"))
     return "call it as the other side defines it: when calling by name, pass an input stream as the data, and read an output stream with streamData"
   const isSchemaPath = /^(payload|input|result|error)/.test(what)

@@ -70,11 +70,7 @@ export interface ServerContext {
   /** Handles another node's heartbeat. Returns an effect if there is more work to do. */
   readonly onHeartbeat: (from: NodeId) => Effect.Effect<void> | undefined
   /** Sends the caller the node reports that it may see, initially and after changes, until interrupted. */
-  readonly announce: (
-    connection: Connection,
-    protocol: number,
-    caller: Principal
-  ) => Effect.Effect<never>
+  readonly announce: (connection: Connection, caller: Principal) => Effect.Effect<never>
 }
 
 /**
@@ -180,11 +176,11 @@ const appliedVersionOf = ({ _tag }: Identity, seen: LogVersion | undefined) =>
 const readFrames = Effect.fnUntraced(function* (
   { announce, trackClient, onHeartbeat, onClose, onRaftFrame, onReport, server }: ServerContext,
   connection: Connection,
-  { protocol, earlyFrames }: Handshake.Negotiated,
+  { earlyFrames }: Handshake.Negotiated,
   caller: Caller
 ) {
   const inbound: InboundConnection = { connection, lastReceivedMs: () => lastReceivedMs }
-  const requests = new ServedRequests(connection, Wire.headCodecOf(protocol), server, caller, {
+  const requests = new ServedRequests(connection, server, caller, {
     onHeartbeat,
     onRaftFrame,
     onReport: (from, report) => onReport(from, report, inbound)
@@ -231,11 +227,9 @@ const readFrames = Effect.fnUntraced(function* (
     Effect.suspend(() => handleAndFlush(earlyFrames) ?? Effect.void),
     consume(connection, onFrames)
   )
-  const serving = Effect.raceAllFirst([
-    read,
-    announce(connection, protocol, caller),
-    failWhenIdle
-  ]).pipe(Effect.ensuring(Effect.sync(() => requests.cancelAll())))
+  const serving = Effect.raceAllFirst([read, announce(connection, caller), failWhenIdle]).pipe(
+    Effect.ensuring(Effect.sync(() => requests.cancelAll()))
+  )
   yield* caller.identity._tag === "Node"
     ? Effect.ensuring(
         serving,

@@ -20,9 +20,8 @@
  *   Alive                               -->                 between nodes: the sender's heartbeat
  * ```
  *
- * The first three fields are the prefix. The heads of requests and replies depend on the protocol version
- * (`Head.ts`), so encoding and decoding take the connection's `HeadCodec`. The heads of Probe and Load use
- * `SchemaBinary`, and those of Items and Credit are numbers (`headBytes.ts`). Bodies are raw bytes. The
+ * The first three fields are the prefix. `Head.ts` has the heads of requests and replies. Those of Probe and Load
+ * use `SchemaBinary`, and those of Items and Credit are numbers (`headBytes.ts`). Bodies are raw bytes. The
  * `encode` functions build the prefix and head, and the caller sends the body after them.
  */
 import { Equivalence as bytesEqual } from "effect/Bytes"
@@ -31,7 +30,7 @@ import * as Schema from "effect/Schema"
 import { UpdateInfo } from "./UpdateInfo.ts"
 import { invariant } from "../invariant.ts"
 import { crc32 } from "../crc32.ts"
-import { binaryCodec, type HeadCodec, LoadHead, type ReplyHead, type RequestHead } from "./Head.ts"
+import { binaryCodec, headCodec, LoadHead, type ReplyHead, type RequestHead } from "./Head.ts"
 import * as HeadBytes from "./internal/headBytes.ts"
 import type { Amount } from "./pure/Window.ts"
 import * as Effect from "effect/Effect"
@@ -156,17 +155,17 @@ const writePrefix = (kind: number, id: number, end: number): number => {
 }
 
 /** Writes the prefix and head of a request to `headBuffer`, and returns their length. */
-export const writeRequest = (headCodec: HeadCodec, id: number, head: RequestHead): number =>
+export const writeRequest = (id: number, head: RequestHead): number =>
   writePrefix(requestKind, id, headCodec.writeRequest(prefixBytes, head))
 
 /** Writes the prefix and head of a reply to `headBuffer`, and returns their length. */
-export const writeReply = (headCodec: HeadCodec, id: number, head: ReplyHead): number =>
+export const writeReply = (id: number, head: ReplyHead): number =>
   writePrefix(replyKind, id, headCodec.writeReply(prefixBytes, head))
 
-export const encodeRequest = (headCodec: HeadCodec, id: number, head: RequestHead): Uint8Array =>
-  headBuffer.slice(0, writeRequest(headCodec, id, head))
-export const encodeReply = (headCodec: HeadCodec, id: number, head: ReplyHead): Uint8Array =>
-  headBuffer.slice(0, writeReply(headCodec, id, head))
+export const encodeRequest = (id: number, head: RequestHead): Uint8Array =>
+  headBuffer.slice(0, writeRequest(id, head))
+export const encodeReply = (id: number, head: ReplyHead): Uint8Array =>
+  headBuffer.slice(0, writeReply(id, head))
 export const encodeProceed = (id: number): Uint8Array => encodePrefixAndHead("Proceed", id, empty)
 export const encodeChunk = (id: number): Uint8Array => encodePrefixAndHead("Chunk", id, empty)
 export const encodeInterrupt = (id: number): Uint8Array =>
@@ -243,10 +242,7 @@ export const chunkRequestId = (prefix: Uint8Array): number =>
     : 0
 
 /** Reads one frame. Bodies are views of it, not copies. What `Connection.pass` has delivered is a message already. */
-export const decode = (
-  headCodec: HeadCodec,
-  bytes: Uint8Array
-): Result.Result<Message, MalformedFrame> => {
+export const decode = (bytes: Uint8Array): Result.Result<Message, MalformedFrame> => {
   if (!ArrayBuffer.isView(bytes)) return Result.succeed(bytes)
   const kind = kinds[(bytes[0] ?? 0) - 1]
   if (kind === undefined || bytes.length < prefixBytes) return failMalformed("unknown kind")
@@ -258,7 +254,7 @@ export const decode = (
   if (kind === "Request" || kind === "Reply" || kind === "Items" || kind === "Credit") {
     HeadBytes.setInput(bytes, prefixBytes, headEnd)
     try {
-      return Result.succeed(decodeWithHeadBytes(headCodec, kind, id, body))
+      return Result.succeed(decodeWithHeadBytes(kind, id, body))
     } catch (error) {
       return failMalformed(HeadBytes.issueOf(error))
     }
@@ -286,7 +282,6 @@ export const decode = (
 
 /** Decodes a frame whose head was passed to `HeadBytes.setInput`. Throws if the head is malformed. */
 const decodeWithHeadBytes = (
-  headCodec: HeadCodec,
   _tag: "Request" | "Reply" | "Items" | "Credit",
   id: number,
   body: Uint8Array
@@ -319,9 +314,9 @@ export const inlineMaxBytes = 64 * 1024
 export const chunkBytes = 256 * 1024
 
 /** Splits `body` into chunks, starting at offset `from`. */
-export const chunks = (body: Uint8Array, from: number): ReadonlyArray<Uint8Array> => {
+export const chunks = (body: Uint8Array): ReadonlyArray<Uint8Array> => {
   const parts: Array<Uint8Array> = []
-  for (let at = from; at < body.length; at += chunkBytes) {
+  for (let at = 0; at < body.length; at += chunkBytes) {
     parts.push(body.subarray(at, Math.min(at + chunkBytes, body.length)))
   }
   return parts

@@ -30,7 +30,7 @@ const aboutValue =
 /** For the `shownToCaller` of a defect. */
 export const reasonFor = (code: string): string => `${code}: ${textByCode.get(code)}`
 
-/** The `issue` of an `InvalidPayload`, since release 0.1.0. */
+/** The `issue` of an `InvalidPayload`. Part of the wire. */
 export const keyReused =
   "its idempotency key was used for another call; use a new key for each call"
 

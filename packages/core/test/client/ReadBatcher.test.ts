@@ -124,26 +124,6 @@ it.effect("requests the documents that did not fit into a reply again", () =>
   })
 )
 
-it.effect(
-  "sends reads one by one if no node supports batches, and tries batching again later",
-  () =>
-    Effect.gen(function* () {
-      const unknown = new ServiceNotFound({
-        service: "distri/GetDocuments",
-        offered: ["GetDocument"]
-      })
-      const { pass, read, sent } = reading(() => Effect.fail(unknown))
-      const two = Effect.forEach(["1", "2"], (id) => read(id), together)
-      assert.deepStrictEqual(yield* two, ["1", "2"])
-      assert.deepStrictEqual(sent.splice(0), ["a 1+2 10000", "a 1 10000", "a 2 10000"])
-      yield* two
-      assert.deepStrictEqual(sent.splice(0), ["a 1 10000", "a 2 10000"])
-      pass(60_000)
-      yield* two
-      assert.strictEqual(sent.length, 3)
-    })
-)
-
 it.effect("sends reads one by one if the last node that supports batches is gone", () =>
   Effect.gen(function* () {
     const gone = new NotReady({ node: "a", state: "starting" })

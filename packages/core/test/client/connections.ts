@@ -20,7 +20,6 @@ export const connectionTo = (
 ): ClientConnection =>
   ({
     node: nodeId(name),
-    protocol: 2,
     send: (request) => {
       request.head()
       Effect.runFork(

@@ -18,7 +18,7 @@ const listener = (hears: (message: Wire.Message) => void = () => {}) => {
     send: (head, body = new Uint8Array()) =>
       Effect.sync(() => {
         const frame = new Uint8Array([...head, ...body])
-        const message = Effect.runSync(Effect.fromResult(Wire.decode(Wire.headCodecOf(2), frame)))
+        const message = Effect.runSync(Effect.fromResult(Wire.decode(frame)))
         hears(message)
         heard.push(
           message._tag === "Node" ? `${message.info.node} ${message.info.seq}` : message._tag
@@ -37,23 +37,20 @@ describe("Announcer", () => {
     Effect.gen(function* () {
       const table = yield* NodeTable
       const announce = yield* Announcer.make(nodeId("own"))
-      const old = listener()
       const client = listener()
       yield* table.report(reportOf("own"))
-      yield* Effect.forkScoped(announce(old.connection, 1))
-      yield* Effect.forkScoped(announce(client.connection, 2))
+      yield* Effect.forkScoped(announce(client.connection))
       yield* TestClock.adjust("1 millis")
       yield* table.report(reportOf("other"))
       yield* TestClock.adjust("1 millis")
       const greeting = ["node-own 0", "node-other 0"]
-      assert.deepStrictEqual([old.heard, client.heard], [greeting, greeting])
+      assert.deepStrictEqual(client.heard, greeting)
       for (let seq = 1; seq <= 17; seq++) {
         yield* table.report(reportOf("own", { seq, version: seq < 3 ? 0 : 3 }))
         yield* table.report(reportOf("other", { seq }))
         yield* TestClock.adjust("2 seconds")
       }
       const own = Array.from({ length: 17 }, (_, at) => `node-own ${at + 1}`)
-      assert.deepStrictEqual(old.heard.slice(2), own)
       // Version 3 changes the report; after that it is unchanged for 30 s.
       const heard = Array.from(own, () => "Alive").with(2, own[2]!)
       assert.deepStrictEqual(client.heard.slice(2), heard)
@@ -77,7 +74,7 @@ describe("Announcer", () => {
       const clients = Array.from({ length: subscribers }, () =>
         listener(({ _tag }) => (heartbeats += Number(_tag === "Alive")))
       )
-      for (const { connection } of clients) yield* Effect.forkScoped(announce(connection, 2))
+      for (const { connection } of clients) yield* Effect.forkScoped(announce(connection))
       const byTick: Array<number> = []
       for (let tick = 0; tick < 21; tick++) {
         heartbeats = 0
@@ -100,7 +97,7 @@ describe("Announcer", () => {
       for (const mayCall of [true, false]) {
         const announce = yield* Announcer.make(nodeId("own"), () => mayCall)
         for (const identity of [{ _tag: "Cloud" }, { _tag: "Node", node: "node-b" }] as const)
-          yield* Effect.forkScoped(announce(listener(hears).connection, 2, { identity }))
+          yield* Effect.forkScoped(announce(listener(hears).connection, { identity }))
         yield* TestClock.adjust("1 millis")
       }
       assert.deepStrictEqual(heard, [collections, collections, undefined, collections])
@@ -122,7 +119,7 @@ describe("Announcer", () => {
           close: Effect.sync(() => (isClosed = true))
         } as Connection
         yield* table.report(reportOf("own"))
-        yield* Effect.forkScoped(announce(slow, 2))
+        yield* Effect.forkScoped(announce(slow))
         yield* TestClock.adjust("1 millis")
         for (let seq = 1; seq < 10; seq++) {
           yield* table.report(reportOf("own", { seq, version: seq }))

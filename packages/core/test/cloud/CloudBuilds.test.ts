@@ -7,10 +7,7 @@ import * as Logger from "effect/Logger"
 import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
-import { checkBuildSize } from "@distri/store/state/Collections"
 import type { CloudNodeOptions } from "../../src/cloud/CloudNode.ts"
-import type { Documents } from "../../src/database/protocol/Documents.ts"
-import { refuse } from "../../src/database/protocol/internal/refusals.ts"
 import { Collection, IndexBuilds } from "../../src/index.ts"
 import { simulated } from "../../../harness/simulated.ts"
 import { Base, startClient } from "../../../harness/cloud.ts"
@@ -45,8 +42,6 @@ const start = Effect.fnUntraced(function* (size: number, options: Partial<CloudN
     notes,
     fill: (length: number, more = {}) =>
       notes.addAll(Array.from({ length }, (_, n) => ({ _id: `${n}`, n, ...more }))),
-    /** Enables language 3, by a change that needs no build. */
-    enable: documents.execute({ _tag: "AlterCollection", collection: "notes", background: true }),
     indexNames: Effect.map(documents.describe!("notes"), (stored) =>
       stored!.indexes.map(({ name }) => name)
     )
@@ -67,23 +62,6 @@ const test = (
     )
   )
 
-/** Refuses an index in one command, as for a large collection. */
-const asIfLarge = <E>(documents: Documents<E>): Documents<E> => ({
-  ...documents,
-  execute: (operation) =>
-    "background" in operation ? documents.execute(operation) : refuse(checkBuildSize(Infinity)!)
-})
-
-test("[IB6] [WR14] only an index that one command refuses enables language 3", function* (cloud) {
-  const { builds, documents, fill, indexed, indexNames, notes } = cloud
-  yield* Effect.all([fill(10), indexed.alter, notes.alter, indexed.create, notes.alter])
-  const unwanted = documents.execute({ ...createIndex, background: false as never })
-  assert.include((yield* Effect.flip(unwanted)).message, "background")
-  assert.isUndefined(yield* builds)
-  yield* IndexBuilds.run(asIfLarge(documents), createIndex)
-  assert.deepEqual([yield* builds, yield* indexNames], [[], ["n"]])
-})
-
 for (const change of [{ indexes: [index] }, { expires: "at" }])
   long(test)(`100,001 documents get ${JSON.stringify(change)}`, function* ({ documents, fill }) {
     yield* fill(100_001)
@@ -93,20 +71,10 @@ for (const change of [{ indexes: [index] }, { expires: "at" }])
     assert.deepInclude(yield* documents.describe!("notes"), change)
   })
 
-test(
-  "[IB6] with `language: 2`, the error says what prevents the build",
-  function* ({ documents }) {
-    const error = yield* Effect.flip(IndexBuilds.run(asIfLarge(documents), createIndex))
-    assert.equal(error._tag, "LimitReached")
-    assert.match(error.message, /at most 100000 documents .* background.* `language: 2`/)
-  },
-  { language: 2 }
-)
-
 long(test)(
   "[IB2] a build goes on under a new leader, while writes do",
-  function* ({ builds, documents, enable, fill, indexed, nodes, notes }) {
-    yield* Effect.all([enable, fill(600)])
+  function* ({ builds, documents, fill, indexed, nodes, notes }) {
+    yield* fill(600)
     let added = 0
     const add = Effect.suspend(() => notes.add({ n: -1 - added })).pipe(
       Effect.tap(() => Effect.sync(() => added++))
@@ -132,8 +100,8 @@ long(test)(
 onPostgres(test)(
   "[IB3] a duplicate fails `alter`, and the build can be repeated without it",
   function* (cloud) {
-    const { builds, enable, fill, indexed, indexNames, notes } = cloud
-    yield* Effect.all([enable, fill(100), notes.add({ _id: "twin", n: 7 })])
+    const { builds, fill, indexed, indexNames, notes } = cloud
+    yield* Effect.all([fill(100), notes.add({ _id: "twin", n: 7 })])
     assert.include(yield* Effect.flip(indexed.alter), { _tag: "DuplicateKey", index: "n", id: "7" })
     assert.deepEqual([yield* indexNames, (yield* builds)![0]!.failure?._tag], [[], "DuplicateKey"])
     yield* Effect.andThen(notes.delete("twin"), indexed.alter)
@@ -143,14 +111,11 @@ onPostgres(test)(
 
 const begin = { ...createIndex, background: true } as const
 
-onPostgres(test)(
-  "[IB1] `run` waits for a build that is the first use of language 3",
-  function* (cloud) {
-    yield* cloud.fill(100)
-    yield* IndexBuilds.run(cloud.documents, begin)
-    assert.deepEqual([yield* cloud.indexNames, yield* cloud.builds], [["n"], []])
-  }
-)
+onPostgres(test)("[IB1] `run` waits for its build", function* (cloud) {
+  yield* cloud.fill(100)
+  yield* IndexBuilds.run(cloud.documents, begin)
+  assert.deepEqual([yield* cloud.indexNames, yield* cloud.builds], [["n"], []])
+})
 
 onPostgres(long(test))(
   "[IB2] an index is complete after a crash of the leader and concurrent writes",
@@ -175,8 +140,8 @@ const wide = { name: "text", keys: ["text"] }
 
 test(
   "[IB7] a build without room fails, after it has logged its progress, and refuses no write",
-  function* ({ documents, enable, fill, indexNames, notes }) {
-    yield* Effect.all([enable, fill(100, { text: "x".repeat(400) })])
+  function* ({ documents, fill, indexNames, notes }) {
+    yield* fill(100, { text: "x".repeat(400) })
     const logged: Array<string> = []
     const building = yield* IndexBuilds.run(documents, { ...begin, index: wide }).pipe(
       Effect.provide(Logger.layer([Logger.make(({ message }) => logged.push(String(message)))])),
@@ -193,12 +158,8 @@ test(
 
 test(
   "[IB7] a build that begins without room waits for it",
-  function* ({ documents, enable, fill, indexNames, notes }) {
-    yield* Effect.all([
-      enable,
-      fill(10),
-      notes.add({ _id: "big", n: -1, text: "x".repeat(59_000) })
-    ])
+  function* ({ documents, fill, indexNames, notes }) {
+    yield* Effect.all([fill(10), notes.add({ _id: "big", n: -1, text: "x".repeat(59_000) })])
     yield* Effect.sleep("6 seconds")
     yield* Effect.forkChild(Effect.delay(notes.delete("big"), "2 seconds"))
     yield* IndexBuilds.run(documents, begin)
@@ -210,8 +171,8 @@ test(
 onPostgres(long(test))(
   "[IB5] `alter` succeeds if a further index has extended its build",
   function* (cloud) {
-    const { documents, enable, fill, indexNames } = cloud
-    yield* Effect.all([enable, fill(600)])
+    const { documents, fill, indexNames } = cloud
+    yield* fill(600)
     const extend = yield* Effect.cached(Effect.orDie(documents.execute({ ...begin, index: wide })))
     const alter = { _tag: "AlterCollection", collection: "notes", indexes: [index] } as const
     const extending: typeof documents = {
@@ -259,8 +220,8 @@ onPostgres(test)(
 
 long(test)(
   "a build does not delay the other collections that a node declares",
-  function* ({ documents, enable, fill, network }) {
-    yield* Effect.all([enable, fill(100, { text: "x".repeat(400) })])
+  function* ({ documents, fill, network }) {
+    yield* fill(100, { text: "x".repeat(400) })
     const Wide = Collection.make("notes", { document, indexes: [{ name: "text", keys: ["text"] }] })
     const collections = [Wide, Collection.make("other", { document })]
     yield* Effect.forkChild(network.start(7604, [7601], { collections }))

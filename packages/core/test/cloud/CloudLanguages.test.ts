@@ -1,131 +1,98 @@
-/** Clouds whose nodes support different languages. */
+/** How a cloud comes to a language, and how its nodes report theirs. */
 import { assert, it } from "@effect/vitest"
-import * as Context from "effect/Context"
+import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
+import * as SubscriptionRef from "effect/SubscriptionRef"
 import * as CommandCodec from "@distri/store/command/CommandCodec"
-import { CloudNode } from "../../src/cloud/CloudNode.ts"
+import * as Language from "@distri/store/command/Language"
+import * as OtherNodesLayer from "../../src/cloud/internal/otherNodes.ts"
 import * as Backup from "../../src/database/node/Backup.ts"
-import { Database } from "../../src/database/node/Database.ts"
-import { Execute } from "../../src/database/node/DatabaseServices.ts"
-import {
-  ExecuteV2,
-  languageOfService,
-  Preview
-} from "../../src/database/node/DatabaseServicesV2.ts"
+import { OtherNodes } from "../../src/database/node/internal/otherNodes.ts"
+import { languageOfService } from "../../src/database/protocol/numberedServices.ts"
+import { TakeBackup } from "../../src/index.ts"
+import { LogMember } from "../../src/log/LogMember.ts"
+import { ConnectionPool } from "../../src/nodes/ConnectionPool.ts"
+import { NodeTable } from "../../src/nodes/NodeTable.ts"
+import { Base, startClient, startNode } from "../../../harness/cloud.ts"
+import { makeNetwork } from "../../../harness/network.ts"
 import { simulated } from "../../../harness/simulated.ts"
-import {
-  address,
-  Base,
-  NodeOverrides,
-  Services,
-  startClient,
-  startNode
-} from "../../../harness/cloud.ts"
-import { long } from "../../../harness/tags.ts"
+import { nodeId, reportOf } from "./support.ts"
 
-const ports = [7601, 7602, 7603]
-const together = { concurrency: "unbounded" } as const
-
-const update = { _tag: "UpdateDocument", collection: "c", id: "1" } as const
-const in2 = { ...update, mul: { n: 2 } }
-const filter = { n: { $in: Array.from({ length: 1001 }, (_, at) => at) } }
-const in3 = { ...update, inc: { n: 1 }, if: filter }
-
-/** Starts a node of language 3 that joins the cloud, and returns its database. */
-const join = Effect.fnUntraced(function* (port: number) {
-  const options = { listen: address(port), seeds: [address(7601)], ...(yield* NodeOverrides) }
-  return Context.get(yield* Layer.build(CloudNode.layer(Services, options)), Database)
-})
-
-const startCloud = Effect.fnUntraced(function* (languages: ReadonlyArray<number>) {
-  yield* Effect.forEach(
-    ports,
-    (port, at) => startNode(port, ports, { language: languages[at] }),
-    together
-  )
-  const client = yield* startClient(ports)
-  const { execute } = client.documents
-  yield* execute({ _tag: "CreateCollection", collection: "c" })
-  yield* execute({ _tag: "AddDocument", collection: "c", document: { _id: "1", n: 1 } })
-  const database = yield* join(7604)
-  const writesIn3: ReadonlyArray<Effect.Effect<unknown, unknown>> = [
-    execute(in3),
-    execute(in3, { idempotencyKey: "k" }),
-    client.transaction((tx) => Effect.andThen(tx.count("c", filter), tx.execute(in2))),
-    database.documents.execute(in3)
-  ]
-  const enabled = Effect.andThen(
-    database.documents.count("c"),
-    Effect.map(Backup.read(database.backup), ({ state }) => state.language)
-  )
-  return { client, enabled, execute, writesIn3 }
-})
-type Cloud = Effect.Success<ReturnType<typeof startCloud>>
-
-const inCloud = (
-  name: string,
-  languages: ReadonlyArray<number>,
-  test: (cloud: Cloud) => Effect.fn.Return<void, unknown>
-) =>
-  simulated(`${name}, among nodes of the languages ${languages}`, () =>
-    Effect.flatMap(startCloud(languages), Effect.fnUntraced(test)).pipe(
-      Effect.scoped,
-      Effect.provide(Base)
-    )
-  )
-
-const outcomeOf = (write: Effect.Effect<unknown, unknown>) =>
-  Effect.match(write, { onSuccess: () => "written", onFailure: String })
-const nodesIn = (outcome: string) =>
-  outcome.match(/760\d(?= runs an earlier release)/g) ?? [outcome]
-
-for (const languages of [
-  [2, 3, 3],
-  [3, 3, 2],
-  [2, 2, 2]
-])
-  long(inCloud)(
-    "[WR10] language 3 is refused, and language 2 goes on",
-    languages,
-    function* ({ enabled, execute, writesIn3 }) {
-      const older = ports.filter((_, at) => languages[at] === 2).map(String)
-      for (const write of writesIn3) {
-        const outcome = yield* outcomeOf(write)
-        assert.include(outcome, '"a long $in or $nin" needs language 3')
-        assert.sameMembers<string>(nodesIn(outcome), older)
-      }
-      assert.strictEqual(yield* enabled, 1)
-      yield* execute(in2)
-      assert.strictEqual(yield* enabled, 2)
-    }
-  )
-
-inCloud("[WR10] a write names the nodes below its language", [1, 2, 3], function* ({ execute }) {
-  assert.sameMembers<string>(nodesIn(yield* outcomeOf(execute(in2))), ["7601"])
-  assert.sameMembers<string>(nodesIn(yield* outcomeOf(execute(in3))), ["7601", "7602"])
-})
-
-inCloud(
-  "[WR14] a write enables the language that it uses",
-  [3, 3, 3],
-  function* ({ enabled, execute, writesIn3 }) {
-    yield* execute(in2)
-    assert.strictEqual(yield* enabled, 2)
-    yield* Effect.all(writesIn3)
-    assert.strictEqual(yield* enabled, 3)
-  }
+simulated("[WR14] the first write enables the floor, also while a voter is down", () =>
+  Effect.gen(function* () {
+    const ports = [7401, 7402, 7403]
+    const nodes = yield* (yield* makeNetwork).startAll(ports)
+    yield* nodes[2]!.crash
+    const client = yield* startClient(ports.slice(0, 2))
+    yield* client.documents.execute({ _tag: "CreateCollection", collection: "c" })
+    const { state } = yield* Backup.read(client.stream(TakeBackup, {}))
+    assert.equal(state.language, Language.floor)
+  }).pipe(Effect.scoped, Effect.provide(Base))
 )
 
-inCloud("[WR15] older services do not carry language 3", [3, 3, 3], function* ({ client }) {
-  const calls: ReadonlyArray<Effect.Effect<unknown, unknown>> = [
-    client.call(Execute, { operation: in3 }),
-    client.call(ExecuteV2, { operation: in3 }),
-    client.call(Preview, { write: in3 }),
-    client.call(Preview, { read: { collection: "c", filter } })
-  ]
-  for (const call of calls) assert.include(yield* outcomeOf(call), "InvalidPayload")
+simulated("[WR14] a node cannot be pinned to a language below the floor", () =>
+  Effect.gen(function* () {
+    const starting = Effect.suspend(() => startNode(7401, [], { language: 3 }))
+    assert.match(
+      String(yield* Effect.flip(Effect.sandbox(starting))),
+      /cannot be pinned to 3; remove the option/
+    )
+    yield* startNode(7401, [], { language: Language.floor })
+  }).pipe(Effect.scoped, Effect.provide(Base))
+)
+
+const viewOf = (node: string, language: number, status = "up") =>
+  [
+    nodeId(node),
+    { status, info: { ...reportOf(node), services: [{ name: `distri/Execute/${language}` }] } }
+  ] as const
+
+/** The node `self`, which supports language 6. */
+const startAsking = Effect.fnUntraced(function* (
+  views: ReadonlyArray<ReturnType<typeof viewOf>>,
+  status: object,
+  hasEngine = false
+) {
+  const nodes = yield* SubscriptionRef.make(new Map(views))
+  const { outdatedFor } = yield* Effect.provide(
+    OtherNodes,
+    Layer.provide(OtherNodesLayer.layer(nodeId("self"), 6, hasEngine), [
+      Layer.succeed(NodeTable, { nodes } as never),
+      Layer.succeed(ConnectionPool, {} as never),
+      Layer.succeed(LogMember, {
+        status: Effect.succeed({ voters: [], learners: [], ...status })
+      } as never)
+    ])
+  )
+  return { nodes, outdatedFor }
 })
+
+simulated("[WR10] each member and each running node must support a later language", () =>
+  Effect.gen(function* () {
+    const views = [viewOf("new", 6), viewOf("old", 5), viewOf("gone", 5, "down")]
+    const { outdatedFor } = yield* startAsking(views, {
+      voters: ["self", "new", "silent"].map(nodeId)
+    })
+    assert.deepEqual(yield* outdatedFor(6), [
+      "node-silent has not reported its release (is it running?)",
+      "node-old runs an earlier release or has `language: 5`"
+    ])
+    assert.match((yield* outdatedFor(7))[0]!, /^node-self runs an earlier release/)
+  })
+)
+
+simulated("[WR10] on an engine, a node that starts without a leader waits to meet the others", () =>
+  Effect.gen(function* () {
+    const { nodes, outdatedFor } = yield* startAsking([], { term: 2 }, true)
+    const startMs = yield* Clock.currentTimeMillis
+    yield* Effect.forkChild(
+      Effect.delay(SubscriptionRef.set(nodes, new Map([viewOf("old", 5)])), "2 seconds")
+    )
+    assert.lengthOf(yield* outdatedFor(6), 1)
+    assert.isBelow((yield* Clock.currentTimeMillis) - startMs, OtherNodesLayer.meetingMs)
+  })
+)
 
 it("[WR10] a command that understates its language does not decode", () => {
   const operation = { _tag: "AlterCollection", collection: "c", background: true } as const
@@ -135,9 +102,8 @@ it("[WR10] a command that understates its language does not decode", () => {
 })
 
 it.each([
-  ["Execute", 1],
-  ["resize/3", 1],
-  ["distri/Execute", 2],
+  ["resize/3", 0],
+  ["distri/Execute/5", 5],
   ["distri/Execute/12", 12]
 ])("[WR10] a node that offers %s reports language %i", (service, language) => {
   assert.strictEqual(languageOfService(service), language)

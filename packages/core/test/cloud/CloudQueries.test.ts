@@ -5,8 +5,6 @@ import * as Stream from "effect/Stream"
 import * as Schedule from "effect/Schedule"
 import type { Fields } from "@distri/store/value/Value"
 import type { Client } from "../../src/client/Client.ts"
-import * as RemoteDocuments from "../../src/client/internal/remoteDocuments.ts"
-import * as RemoteWatch from "../../src/client/internal/remoteWatch.ts"
 import { simulated } from "../../../harness/simulated.ts"
 import { Base, startClient, startNode } from "../../../harness/cloud.ts"
 import { makeNetwork } from "../../../harness/network.ts"
@@ -98,43 +96,6 @@ onEngines(simulated)("[QA5] a live query by name gets a new etag only when its p
   }).pipe(Effect.scoped, Effect.provide(Base))
 )
 
-onEngines(simulated)(
-  "[QA10] a read uses a service that earlier releases lack if, and only if, it needs one",
-  () =>
-    Effect.gen(function* () {
-      const client = yield* oneNode
-      yield* client.documents.execute(put("d", { n: 4, name: "Zoë" }))
-      const used: Array<string> = []
-      const call: RemoteDocuments.Call = (service, ...rest) => {
-        used.push(service._tag)
-        return client.call(service, ...rest)
-      }
-      const { count, explain, read } = yield* RemoteDocuments.make(call, () => Effect.succeed(true))
-      const watch = RemoteWatch.watch(call, read, { nodes: undefined as never })
-      for (const name of ["Zoë", { $contains: "OE" }]) {
-        const query = { collection, filter: { $or: [{ name }] } }
-        assert.lengthOf((yield* read(query, { skip: 0 })).found, 1)
-        assert.strictEqual(yield* count(collection, query.filter), 1)
-        assert.strictEqual((yield* explain(query)).matched, 1)
-        yield* Stream.runHead(watch(query))
-      }
-      assert.deepStrictEqual(used.slice(0, 4), [
-        "ReadCollection",
-        "CountDocuments",
-        "ExplainQuery",
-        "Watch"
-      ])
-      assert.deepStrictEqual(used.slice(4), [
-        "distri/Find",
-        "distri/Aggregate",
-        "distri/Explain",
-        "distri/Watch"
-      ])
-      const missing = yield* Effect.flip(client.send("OfALaterRelease", {}))
-      assert.include(missing.message, "upgrade the nodes")
-    }).pipe(Effect.scoped, Effect.provide(Base))
-)
-
 onEngines(simulated)("[QA14] a page brings the total of its version, by type and by name", () =>
   Effect.gen(function* () {
     const { documents, send } = yield* oneNode
@@ -158,35 +119,27 @@ onEngines(simulated)("[QA14] a page brings the total of its version, by type and
 
 const others = Array.from({ length: 9998 }, (_, n) => `${n}`.padStart(36, "0"))
 
-for (const [what, suffix, filter] of [
-  ["[QA15] a total, and each read with 10,000 ids,", 2, { _id: { $in: ["a", "c", ...others] } }],
-  ["searches and folded sorts", 3, { $nor: [{ $search: { text: "B", fields: ["_id"] } }] }]
+for (const [what, path, filter] of [
+  ["[QA15] a total, and each read with 10,000 ids", "_id", { _id: { $in: ["a", "c", ...others] } }],
+  [
+    "searches and folded sorts",
+    "_id.$folded",
+    { $nor: [{ $search: { text: "B", fields: ["_id"] } }] }
+  ]
 ] as const)
-  onEngines(long(simulated))(`[QA10] ${what} go to a node that knows them`, () =>
+  onEngines(long(simulated))(`${what} work through a client`, () =>
     Effect.gen(function* () {
       const client = yield* oneNode
-      const used = new Set<string>()
-      const call: RemoteDocuments.Call = (service, ...rest) => {
-        used.add(service._tag)
-        return client.call(service, ...rest)
-      }
-      const { aggregate, count, distinct, explain, read } = yield* RemoteDocuments.make(call, () =>
-        Effect.succeed(true)
-      )
+      const { aggregate, count, distinct, explain, read, watch } = client.documents
       const query = { collection, filter }
-      const all = { collection, sort: [[suffix === 3 ? "_id.$folded" : "_id", 1]] } as const
+      const all = { collection, sort: [[path, 1]] } as const
       assert.strictEqual((yield* read(all, { total: true })).total, 3)
       assert.lengthOf((yield* read(query)).found, 2)
       assert.strictEqual(yield* count(collection, query.filter), 2)
       assert.strictEqual((yield* explain(query)).matched, 2)
       assert.lengthOf((yield* aggregate({ ...query, groupBy: "n" })).groups, 2)
       assert.deepStrictEqual(yield* distinct(collection, "n", query.filter), [1, 3])
-      yield* Stream.runHead(RemoteWatch.watch(call, read, { nodes: undefined as never })(query))
-      const names = ["Find", "Aggregate", "Explain", "Distinct", "Watch"]
-      assert.deepStrictEqual(
-        [...used],
-        names.map((name) => `distri/${name}${suffix}`)
-      )
+      yield* Stream.runHead(watch(query))
       assert.lengthOf((yield* client.send("LiveQuery", { filter: query.filter })).documents, 2)
     }).pipe(Effect.scoped, Effect.provide(Base))
   )

@@ -10,7 +10,7 @@ import { CloudNode, type CloudNodeOptions } from "../../src/cloud/CloudNode.ts"
 import * as Collection from "../../src/database/collection/Collection.ts"
 import { Database } from "../../src/database/node/Database.ts"
 import { Execute } from "../../src/database/node/DatabaseServices.ts"
-import { Reserve } from "../../src/database/node/DatabaseServicesV2.ts"
+import { Reserve } from "../../src/database/protocol/WriteServices.ts"
 import { Isolation } from "../../src/database/caller/internal/isolation.ts"
 import type { Transaction } from "../../src/database/collection/Transaction.ts"
 import { simulated } from "../../../harness/simulated.ts"
@@ -156,8 +156,6 @@ describe("guarded writes", () => {
         "Execute"
       )
       assert.match(new TextDecoder().decode(reply), /"stock":9,"at":\{"\$date":\d+\}/)
-      // An older node would run it without its guard.
-      assert.strictEqual(yield* tagOf(client.call(Execute, { operation })), "InvalidPayload")
       const operations = [yield* products.operations.delete("lamp", { if: { stock: 0 } })]
       const refused = yield* Effect.flip(client.documents.execute({ _tag: "Batch", operations }))
       assert.nestedInclude(refused, { "reason._tag": "ConditionFailed" })
@@ -171,27 +169,6 @@ describe("guarded writes", () => {
     const stored = Option.getOrThrow(yield* client.documents.get("products", "lamp"))
     assert.typeOf(stored.document["at"], "date")
   })
-
-  const pinned = { language: 1 } as const
-  for (const options of [[pinned], [{}, {}, pinned], [pinned, pinned, pinned]])
-    inShop(
-      `[WR10] name the older nodes of ${JSON.stringify(options)}`,
-      function* ({ client, products, stock }) {
-        const older = ports.filter((_, at) => options[at] === pinned).map(String)
-        for (const write of [products.update("lamp", { mul: { stock: 2 } }), restock(client, 1)]) {
-          const error = String(yield* Effect.flip(write as Effect.Effect<unknown, unknown>))
-          assert.sameMembers<string>(
-            error.match(/750\d(?= runs an earlier release)/g) ?? [],
-            older,
-            error
-          )
-        }
-        yield* products.update("lamp", takeOne)
-        yield* products.update("lamp", takeOne, { idempotencyKey: "k" })
-        assert.strictEqual(yield* stock, 8)
-      },
-      options
-    )
 })
 
 describe("transactions", () => {

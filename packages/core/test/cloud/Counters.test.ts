@@ -5,17 +5,14 @@ import { makeAsk } from "../../src/cloud/internal/counters.ts"
 
 const keys = Arr.makeBy(300, (at) => `key ${at}`)
 
-it.effect.each([
-  { counter: "a node", answersMax: Infinity, requests: 2 },
-  { counter: "a node of 0.1.0", answersMax: 1, requests: keys.length }
-])("[RT13] $counter counts and answers each question once", ({ answersMax, requests }) =>
+it.effect("[RT13] a node counts and answers each question once", () =>
   Effect.gen(function* () {
     const counted: Array<Array<string>> = []
     const ask = yield* makeAsk({
       call: (_node, _topic, body) =>
         Effect.sync(() => {
           const answers = Arr.chunksOf(body, 4).map(([key]) => key)
-          counted.push(answers.slice(0, answersMax))
+          counted.push(answers)
           return counted.at(-1)!
         })
     })
@@ -24,6 +21,6 @@ it.effect.each([
     })
     assert.deepEqual(answers, keys)
     assert.sameMembers(counted.flat(), keys)
-    assert.lengthOf(counted, requests)
+    assert.lengthOf(counted, 2)
   })
 )

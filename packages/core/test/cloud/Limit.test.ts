@@ -17,7 +17,6 @@ import { refusal } from "../../src/functions/protocol/LiveService.ts"
 import { Client, Database, Mutation, Query, Service, TooManyCalls } from "../../src/index.ts"
 import { keyDigest } from "../../src/keyDigest.ts"
 import { NotAuthorized } from "../../src/rpc/RpcError.ts"
-import { headCodecOf } from "../../src/rpc/Head.ts"
 import * as Wire from "../../src/rpc/Wire.ts"
 import { ada, Me, startNode, tagOf, test } from "../functions/users.ts"
 import { clientAs, cloudKey, keyOf } from "../../../harness/callers.ts"
@@ -298,15 +297,13 @@ it("[RT6] is sent as the NotAuthorized of earlier releases, in both protocols an
     reason: "too many calls; try again in 1500 ms"
   })
   const load = { inFlight: 0, queued: 0, meanMs: 0, log: "", version: 0 }
-  for (const codec of [1, 2].map(headCodecOf)) {
-    const [bytes, released] = [error, sent].map((refusal) =>
-      Wire.encodeReply(codec, 1, { outcome: "refused", size: 0, load, refusal }).slice()
-    )
-    assert.deepEqual(bytes, released)
-    assert.deepNestedInclude(Wire.decode(codec, bytes!), {
-      "success.head.refusal.retryAfterMs": 1500
-    })
-  }
+  const [bytes, released] = [error, sent].map((refusal) =>
+    Wire.encodeReply(1, { outcome: "refused", size: 0, load, refusal }).slice()
+  )
+  assert.deepEqual(bytes, released)
+  assert.deepNestedInclude(Wire.decode(bytes!), {
+    "success.head.refusal.retryAfterMs": 1500
+  })
   assert.deepEqual(JSON.parse(refusal(error).json), { ...Schema.encodeSync(NotAuthorized)(sent) })
 })
 

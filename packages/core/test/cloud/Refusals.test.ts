@@ -7,7 +7,6 @@ import * as Fiber from "effect/Fiber"
 import * as Schema from "effect/Schema"
 import { Load } from "../../src/rpc/Load.ts"
 import { Allow, ListRefused, RefusableName, Refuse } from "../../src/cloud/AccessServices.ts"
-import { VersionMismatch } from "../../src/rpc/RpcError.ts"
 import * as MemoryTransport from "../../src/transport/MemoryTransport.ts"
 import { Transport } from "../../src/transport/Transport.ts"
 import { simulated } from "../../../harness/simulated.ts"
@@ -166,24 +165,5 @@ describe("a refused node", () => {
         assert.strictEqual(yield* back.node.state, "ready")
         yield* until(others[0]!, ({ voters }) => voters.includes(back.node.node))
       }).pipe(Effect.scoped, Effect.provide(Base))
-  )
-
-  simulated("[SE6] of the first release reads the refusal as a mismatch with its cause", () =>
-    Effect.gen(function* () {
-      yield* startNode(7401)
-      const operator = yield* clientAs({ _tag: "Local" })
-      yield* operator.call(Refuse, { name: "node/b" })
-      const { dial } = yield* Transport
-      const connection = yield* dial(address(7401))
-      const hello = { distri: 1, protocol: { min: 1, max: 1 }, release: "0.0.0", node: "b" }
-      yield* connection.send(new TextEncoder().encode(JSON.stringify(hello)))
-      const [frame] = yield* connection.receive
-      // As that release reads the first frame.
-      const First = Schema.fromJsonString(
-        Schema.toCodecJson(Schema.Struct({ refused: VersionMismatch }))
-      )
-      const { refused } = yield* Schema.decodeEffect(First)(new TextDecoder().decode(frame))
-      assert.include(refused.message, "this cloud refuses node/b")
-    }).pipe(Effect.scoped, Effect.provide(Base))
   )
 })

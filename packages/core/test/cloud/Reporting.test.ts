@@ -14,7 +14,7 @@ import { nodeId, reportOf } from "./support.ts"
 it.effect("[CL24] sends a report on a change, and otherwise a heartbeat every second", () =>
   Effect.gen(function* () {
     const { connect, heard, own } = yield* start
-    connect("new", 2)
+    connect("new")
     yield* TestClock.adjust("4 seconds")
     const news = ["report 0", "alive", "alive", "alive", "alive"]
     assert.deepStrictEqual(heard.get("new"), news)
@@ -33,23 +33,14 @@ it.effect("[CL24] sends a report on a change, and otherwise a heartbeat every se
 it.effect("[CL24] a node that comes later gets the report, and a slow one holds up no other", () =>
   Effect.gen(function* () {
     const { connect, heard } = yield* start
-    connect("slow", 2, Effect.never)
-    connect("quick", 2)
+    connect("slow", Effect.never)
+    connect("quick")
     yield* TestClock.adjust("3 seconds")
-    connect("late", 2)
+    connect("late")
     yield* TestClock.adjust("2 seconds")
     assert.deepStrictEqual(heard.get("late"), ["report 0", "alive"])
     assert.deepStrictEqual(heard.get("slow"), ["report 0"])
     assert.strictEqual(heard.get("quick")!.length, 6)
-  }).pipe(Effect.provide(Table))
-)
-
-it.effect("[CL28] a node of the first release gets a whole report each second", () =>
-  Effect.gen(function* () {
-    const { connect, heard } = yield* start
-    connect("old", 1)
-    yield* TestClock.adjust("3 seconds")
-    assert.deepStrictEqual(heard.get("old"), ["report 0", "report 1", "report 2", "report 3"])
   }).pipe(Effect.provide(Table))
 )
 
@@ -59,12 +50,11 @@ const Table = NodeTable.layer.pipe(Layer.provideMerge(Halt.layer))
 const start = Effect.gen(function* () {
   const heard = new Map<string, Array<string>>()
   const connected = new Map<string, Partial<ClientConnection>>()
-  const connect = (name: string, protocol: number, ready: Effect.Effect<void> = Effect.void) => {
+  const connect = (name: string, ready: Effect.Effect<void> = Effect.void) => {
     const words: Array<string> = []
     const hear = (word: string) => Effect.sync(() => void words.push(word))
     heard.set(name, words)
     connected.set(name, {
-      protocol,
       sendReport: ({ seq }) => hear(`report ${seq}`),
       sendHeartbeat: Effect.andThen(ready, hear("alive"))
     })

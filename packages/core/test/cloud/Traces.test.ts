@@ -96,8 +96,7 @@ const pathTo = (spans: Spans, span = spans.at(-1)!): ReadonlyArray<string> => {
   return [...(parent ? pathTo(spans, parent) : []), label]
 }
 
-const encode = (protocol: number, head: Wire.RequestHead) =>
-  Wire.encodeRequest(Wire.headCodecOf(protocol), 1, head)
+const encode = (head: Wire.RequestHead) => Wire.encodeRequest(1, head)
 
 const fail = () => assert.fail("a broken tracer")
 
@@ -145,10 +144,9 @@ it("[OB3] the trace context only appends to a head, and an invalid one is ignore
   const traceparent = `00-${"a".repeat(32)}-${"b".repeat(16)}-01`
   const target = { service: "Echo", mode: "bytes" } as const
   const head = { target, size: 0, remainingMs: 1, log: "", seen: 0, idempotencyKey: "key" }
-  assert.deepStrictEqual(encode(1, { ...head, traceparent }), encode(1, head))
-  const [plain, extended] = [encode(2, head), encode(2, { ...head, traceparent })]
+  const [plain, extended] = [encode(head), encode({ ...head, traceparent })]
   assert.deepStrictEqual(extended.slice(7, plain.length), plain.slice(7))
-  const decoded = Result.getOrThrow(Wire.decode(Wire.headCodecOf(2), extended))
+  const decoded = Result.getOrThrow(Wire.decode(extended))
   assert.nestedPropertyVal(decoded, "head.traceparent", traceparent)
   assert.strictEqual(Tracing.toTraceparent(Tracing.fromTraceparent(traceparent)), traceparent)
   for (const invalid of [

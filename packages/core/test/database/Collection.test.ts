@@ -18,6 +18,7 @@ import {
   type WatchSpec
 } from "../../src/database/protocol/Documents.ts"
 import { ada, at, raw, started, stored, Users } from "./users.ts"
+import { simulated } from "../../../harness/simulated.ts"
 
 it.effect("an added document is read back unchanged", () =>
   Effect.gen(function* () {
@@ -124,7 +125,7 @@ it.effect("[DB22] an invalid document is rejected with its path, and nothing is 
   })
 )
 
-it.effect("creating twice does nothing, and adds the indexes that are missing", () =>
+simulated("creating twice does nothing, and adds the indexes that are missing", () =>
   Effect.gen(function* () {
     const { documents, users } = yield* started
     yield* users.add(ada)

@@ -85,14 +85,6 @@ it.effect(
     })
 )
 
-it.effect("[LI26] create warns where the nodes cannot describe a collection", () =>
-  Effect.gen(function* () {
-    const earlier = { ...(yield* started).documents, describe: () => Effect.undefined }
-    const [, log] = yield* logged(Collection.over(earlier, redefined({ expires: "joined" })).create)
-    assert.include(log, "its expires may differ")
-  })
-)
-
 const redefined = (options: Omit<Collection.Options<typeof Users.document>, "document">) =>
   Collection.make("users", { document: Users.document, ...options })
 

@@ -181,7 +181,7 @@ it.effect("[ST7] a retry with the same id recovers a lost reply", () =>
     lost = false
     const written = yield* write
     // The first copy in the log is the one that counts.
-    assert.strictEqual(written.version, 3)
+    assert.strictEqual(written.version, 4)
     assert.strictEqual((yield* readAll(database, written.version)).length, 1)
   })
 )

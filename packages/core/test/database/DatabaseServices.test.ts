@@ -45,20 +45,20 @@ import { answerOf } from "../rpc/support.ts"
 it.effect("[DB17] at byte level, data and replies are JSON and the collection is a parameter", () =>
   Effect.gen(function* () {
     const send = yield* bytesClient
-    assert.deepStrictEqual<unknown>(yield* send(CreateCollection, "a"), { version: 2 })
-    assert.deepStrictEqual<unknown>(yield* send(CreateCollection, `"b"`), { version: 3 })
+    assert.deepStrictEqual<unknown>(yield* send(CreateCollection, "a"), { version: 3 })
+    assert.deepStrictEqual<unknown>(yield* send(CreateCollection, `"b"`), { version: 4 })
     assert.deepStrictEqual<unknown>(yield* send(CreateCollection, `{"name":"true"}`), {
-      version: 4
+      version: 5
     })
-    assert.deepStrictEqual<unknown>(yield* send(DeleteCollection, "true"), { version: 5 })
+    assert.deepStrictEqual<unknown>(yield* send(DeleteCollection, "true"), { version: 6 })
     const added = yield* send(AddDocument, `{"_id":"1","name":"é"}`, "a")
-    assert.deepStrictEqual<unknown>(added, { _id: "1", version: 6 })
+    assert.deepStrictEqual<unknown>(added, { _id: "1", version: 7 })
     const updated = yield* send(UpdateDocument, `{"_id":"2","name":"漢"}`, "a")
-    assert.deepStrictEqual<unknown>(updated, { _id: "2", version: 7 })
+    assert.deepStrictEqual<unknown>(updated, { _id: "2", version: 8 })
     const { _id } = yield* send(AddDocument, `{"name":"x"}`, "a")
     assert.match(_id!, /^[0-9A-HJKMNP-TV-Z]{26}$/)
     const page = yield* send(ReadCollection, `{"name":"x"}`, "a")
-    assert.deepStrictEqual<unknown>(page, { documents: [{ _id, name: "x" }], version: 8 })
+    assert.deepStrictEqual<unknown>(page, { documents: [{ _id, name: "x" }], version: 9 })
     // A ULID of the test clock's first moment comes before the rest.
     const { next } = yield* send(ReadCollection, "", "a", "1")
     const rest = yield* send(ReadCollection, "", "a", "", next!)
@@ -67,10 +67,10 @@ it.effect("[DB17] at byte level, data and replies are JSON and the collection is
         { _id: "1", name: "é" },
         { _id: "2", name: "漢" }
       ],
-      version: 8
+      version: 9
     })
     const deleted = yield* send(DeleteDocument, `{"name":"é"}`, "a")
-    assert.deepStrictEqual<unknown>(deleted, { modified: 1, version: 9 })
+    assert.deepStrictEqual<unknown>(deleted, { modified: 1, version: 10 })
   })
 )
 

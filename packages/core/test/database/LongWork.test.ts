@@ -180,7 +180,7 @@ it.effect("[LI14][ST16] a costly watch keeps its place while the node forgets ol
 
 it.effect("[LI13] a node that is applying a long command does not redirect its caller", () =>
   Effect.gen(function* () {
-    const { executeFromAfar: execute } = (yield* writer()).database
+    const { executeForRemoteCaller: execute } = (yield* writer()).database
     yield* execute({ _tag: "CreateCollection", collection: "a" })
     for (const id of times(20, String)) yield* execute(large(id))
     const deleting = yield* start(

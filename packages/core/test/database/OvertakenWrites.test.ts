@@ -2,9 +2,8 @@
 import { assert } from "@effect/vitest"
 import { Effect, Schema, Struct } from "effect"
 import * as Transactions from "../../src/database/caller/internal/transaction/transactions.ts"
-import { previewServiceFor } from "../../src/database/node/DatabaseServicesV2.ts"
+import { Preview } from "../../src/database/protocol/WriteServices.ts"
 import { operationsOf } from "../../src/database/collection/internal/transaction/validators.ts"
-import { address } from "../../../gateway/src/internal/websocket/wire.ts"
 import { Collection } from "../../src/index.ts"
 import { type Cloud, test } from "../functions/mutations.ts"
 
@@ -13,27 +12,21 @@ const collection = "counts"
 const Counts = Collection.make(collection, { document: Schema.Struct({ _id: Schema.String, n }) })
 const [raise, upsert] = [{ inc: { n: 1 } }, { upsert: true }]
 
-/** Runs `rival` before the first update by filter. A gateway of 0.4.0 forwards no `previewed`. */
+/** Runs `rival` before the first update by filter. */
 const overtaken = Effect.fnUntraced(function* (
   { client }: Cloud,
-  rival: Effect.Effect<unknown, unknown>,
-  hasOldGateway = false
+  rival: Effect.Effect<unknown, unknown>
 ) {
   const overtake = yield* Effect.cached(Effect.orDie(rival))
   const { execute } = yield* Transactions.make<unknown>({
     reserve: () => Effect.void,
-    preview: (request) =>
-      Effect.map(
-        client.call(previewServiceFor(request), Struct.omit(request, ["snapshot"])),
-        (reply) =>
-          hasOldGateway ? { ...reply, snapshot: { ...reply.snapshot, home: address } } : reply
-      ),
+    preview: (request) => client.call(Preview, Struct.omit(request, ["snapshot"])),
     execute: (write: any, options) =>
       Effect.andThen(
         operationsOf(write).some((each) => "filter" in each) ? overtake : Effect.void,
         client.documents.execute(
           // Like the wire, this drops the marks of a typed write.
-          structuredClone(hasOldGateway ? Struct.omit(write, ["previewed"]) : write),
+          structuredClone(write),
           options
         )
       )
@@ -58,12 +51,9 @@ test("[DB77] updateAll also updates a match that has just lost its field", funct
   assert.deepEqual(yield* values, [11])
 })
 
-test("[DB82] an upsert by filter loses no increment behind a gateway of 0.4.0", function* (cloud) {
+test("[DB82] an upsert by filter loses no increment", function* (cloud) {
   const { counts, values } = yield* open(cloud)
-  const slow = yield* overtaken(cloud, counts.update("x", raise, upsert), true)
+  const slow = yield* overtaken(cloud, counts.update("x", raise, upsert))
   for (const _id of "xy") assert.equal((yield* slow.updateOne({ _id }, raise, upsert)).id, _id)
-  assert.deepEqual(yield* values, [12, 11])
-  const keyed = slow.updateOne({ _id: "z" }, raise, { ...upsert, idempotencyKey: "a" })
-  assert.include(String(yield* Effect.flip(keyed)), "upgrade the gateway")
   assert.deepEqual(yield* values, [12, 11])
 })

@@ -4,6 +4,8 @@ import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Stream from "effect/Stream"
+import * as CommandCodec from "@distri/store/command/CommandCodec"
+import * as Language from "@distri/store/command/Language"
 import * as TestClock from "effect/testing/TestClock"
 import { long } from "../../../harness/tags.ts"
 import {
@@ -52,20 +54,21 @@ it.effect(
   "[DB28] a write waits for a slow replica, and for a stalled one if it cannot redirect",
   () =>
     Effect.gen(function* () {
-      /** The write becomes the sixth entry; the replica applies `entries` entries, one per second. */
+      /** The write becomes the seventh entry; the replica applies `entries` further entries, one per second. */
       const waitedFor = Effect.fnUntraced(function* (entries: number, timeout: number) {
         const log = {
-          append: () => Effect.succeed(LogIndex.make(6)),
+          append: () => Effect.succeed(LogIndex.make(7)),
           entries: () =>
             Stream.concat(
-              Stream.fromIterable(Array.from({ length: entries }, (_, at) => entry(at + 1))).pipe(
+              Stream.fromIterable(Array.from({ length: entries }, (_, at) => entry(at + 2))).pipe(
                 Stream.mapEffect((next) => Effect.delay(Effect.succeed(next), "1 second"))
               ),
               Stream.never
-            ),
+            ).pipe(Stream.prepend([enablesFloor])),
           snapshots: { latest: Effect.succeedNone }
         } as unknown as ReplicatedLog["Service"]
         const { database } = yield* overFake(log)
+        yield* passing(Effect.sleep(1))
         const write = database.executeForRemoteCaller(
           { _tag: "CreateCollection", collection: "a" },
           { idempotencyKey: "k", timeout }
@@ -81,6 +84,17 @@ it.effect(
       assert.isAbove(yield* waitedFor(0, 1000), 0.9)
     })
 )
+
+const enablesFloor = LogEntry.make({
+  index: LogIndex.make(1),
+  time: LogTime.make(0),
+  kind: "command",
+  data: CommandCodec.encode({
+    language: 1,
+    sender: { _tag: "System" },
+    operation: { _tag: "SetLanguage", language: Language.floor }
+  })
+})
 
 const entry = (index: number) =>
   LogEntry.make({
@@ -103,10 +117,11 @@ it.effect(
               isFirst = false
               return Effect.delay(Effect.fail(new Ambiguous({ id: "k" })), "3 seconds")
             }),
-          entries: () => Stream.never,
+          entries: () => Stream.prepend(Stream.never, [enablesFloor]),
           snapshots: { latest: Effect.succeedNone }
         } as unknown as ReplicatedLog["Service"]
         const { database } = yield* overFake(log)
+        yield* passing(Effect.sleep(1))
         const { execute } =
           caller === "execute" ? database.documents : { execute: database[caller] }
         const write = execute(

@@ -247,7 +247,7 @@ simulated("[WR12] documents of earlier schemas are read, updated and migrated", 
 )
 
 simulated(
-  "[WR6] [WR10] only an `inc` near the limit enables language 2",
+  "[WR6] an `inc` beyond the safe integers is refused",
   () =>
     Effect.gen(function* () {
       const { things } = yield* open(Schema.Int)

@@ -82,11 +82,11 @@ it.effect("[ST16] a position in another log is rejected", () =>
   Effect.gen(function* () {
     const { beginAnew, first, node, second } = yield* twoLives
     const ask = (after: ReturnType<typeof version>) => node.poll({ ...a, after })
-    assert.strictEqual((yield* ask(version(2, first.id))).events.length, 1)
-    assert.strictEqual(yield* refused(ask(version(2, "last life"))), "ResumeInvalid")
+    assert.strictEqual((yield* ask(version(3, first.id))).events.length, 1)
+    assert.strictEqual(yield* refused(ask(version(3, "last life"))), "ResumeInvalid")
     // A bare version refers to the log that the caller has seen.
-    assert.strictEqual((yield* ask(version(2))).events.length, 1)
-    assert.strictEqual(yield* refused(ask(version(2)).pipe(having("last life"))), "ResumeInvalid")
+    assert.strictEqual((yield* ask(version(3))).events.length, 1)
+    assert.strictEqual(yield* refused(ask(version(3)).pipe(having("last life"))), "ResumeInvalid")
     // Another node follows the new log, so this error is retryable.
     const { token } = yield* second.database.poll(a)
     yield* beginAnew

@@ -33,7 +33,8 @@ it.effect("[DB18] the first write opens a session, and the others are numbered i
     const { database, log } = yield* writer()
     yield* database.documents.execute(create)
     for (const id of ["1", "2", "3"]) yield* database.documents.execute(add(id))
-    const [opened, ...writes] = yield* commandsIn(log, 5)
+    const [enabled, opened, ...writes] = yield* commandsIn(log, 6)
+    assert.strictEqual(enabled!.operation._tag, "SetLanguage")
     assert.strictEqual(opened!.operation._tag, "OpenSession")
     assert.deepStrictEqual(
       writes.map(({ sender }) => (sender._tag === "Session" ? [sender.seq, sender.ack] : sender)),

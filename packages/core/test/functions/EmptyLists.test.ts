@@ -1,4 +1,4 @@
-/** How a cloud comes to language 4 for empty lists under a unique index. */
+/** Several empty lists under a unique index, as the first writes of a cloud. */
 import { assert } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
@@ -75,34 +75,10 @@ const ways: Record<string, Step> = {
 }
 
 for (const [name, way] of Object.entries(ways)) {
-  onPostgres(test)(
-    `[ST23] [ST24] ${name} with a second empty list enables language 4`,
-    function* (cloud) {
-      yield* way(cloud)
-      assert.equal((yield* backupOf(cloud)).language, 4)
-      assert.isAbove(yield* cloud.client.documents.count("users", { phones: [] }), 1)
-      yield* usersOf(cloud).add(user("y", "x"))
-      assert.equal((yield* Effect.flip(usersOf(cloud).add(user("z", "x"))))._tag, "DuplicateKey")
-    }
-  )
-
-  onPostgres(test)(
-    `[ST24] ${name} with a second empty list names the node that keeps language 3`,
-    function* (cloud) {
-      const { message } = (yield* Effect.flip(way(cloud))) as Error
-      assert.match(message, /empty list .* needs language 4 .*7401 .*`language: 3`/)
-    },
-    { language: 3 }
-  )
+  onPostgres(test)(`[ST23] ${name} may give a second document an empty list`, function* (cloud) {
+    yield* way(cloud)
+    assert.isAbove(yield* cloud.client.documents.count("users", { phones: [] }), 1)
+    yield* usersOf(cloud).add(user("y", "x"))
+    assert.equal((yield* Effect.flip(usersOf(cloud).add(user("z", "x"))))._tag, "DuplicateKey")
+  })
 }
-
-onPostgres(test)(
-  "[ST24] [WR14] one empty list keeps the way back, also while it moves",
-  function* (cloud) {
-    yield* fill(cloud)
-    yield* load(user("bob"), user("ada", "1"))(cloud)
-    yield* inMutation(db(Users).update("bob", { set: { phones: [] } }))(cloud)
-    const taken = yield* cloud.run(bodyOf(db(Users).addAll([user("cy"), user("dan", "1")])))
-    assert.deepEqual([taken, (yield* backupOf(cloud)).language], ["DuplicateKey", 3])
-  }
-)

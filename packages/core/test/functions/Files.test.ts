@@ -292,10 +292,6 @@ test("[FI2] bytes that arrive after their record is gone are deleted", function*
   yield* stay()
 })
 
-test("[FI1] an upload is refused while a node may not track files", function* () {
-  yield* fails((yield* start({ language: 3 })).send("a"), "need language 4")
-})
-
 withBothSweepers("[FI5] a cloud that starts empty deletes nothing", function* () {
   yield* Effect.scoped(
     Effect.flatMap(start({ leaveOnStop: false }), ({ send }) => send("of the first"))

@@ -142,17 +142,4 @@ describe("a consumer that meets a limit", () => {
     )
     yield* says(cloud, /Numbers\/big has failed .* at most 921600 bytes of writes.*; do a part/)
   })
-
-  Topics.test(
-    "[EV8] says so even if it looks like a fault of the cloud, in language 2",
-    function* (cloud) {
-      const read = items.find({ filter: { _id: { $in: texts(1001) } } })
-      yield* Effect.andThen(
-        cloud.consume(Topics.Numbers.consume("in", () => read)),
-        cloud.publish(1)
-      )
-      yield* says(cloud, /Numbers\/in cannot commit the event .* needs language 3/)
-    },
-    { language: 2 }
-  )
 })

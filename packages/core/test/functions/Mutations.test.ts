@@ -9,17 +9,7 @@ import * as Schema from "effect/Schema"
 import * as SchemaGetter from "effect/SchemaGetter"
 import { long, onPostgres } from "../../../harness/tags.ts"
 import { Collection, db } from "../../src/index.ts"
-import {
-  Denied,
-  inBothLanguages,
-  Items,
-  items,
-  many,
-  once,
-  RunToo,
-  tagOf,
-  test
-} from "./mutations.ts"
+import { Denied, Items, items, many, once, RunToo, tagOf, test } from "./mutations.ts"
 
 const tea = { _id: "tea", count: 0 }
 const plusOne = { inc: { count: 1 } }
@@ -52,14 +42,8 @@ function* book() {
   if ((yield* items.count({ shelf: "a" })) < 3) yield* items.add({ shelf: "a", count: 0 })
 }
 
-/** Like `inBothLanguages`. PostgreSQL does not support language 2. */
-const inBothAndOnPostgres: typeof test = (name, body) => {
-  test(`${name}, in language 2`, body, { language: 2 })
-  onPostgres(test)(`${name}, in language 3`, body, { language: 3 })
-}
-
 describe("idempotency keys", () => {
-  inBothAndOnPostgres(
+  onPostgres(test)(
     "[FN1] every retry gets the first result, and writes nothing",
     function* ({ countOf, run }) {
       const results = yield* many(5, run(draw, { idempotencyKey: "k" }))
@@ -69,7 +53,7 @@ describe("idempotency keys", () => {
     }
   )
 
-  inBothAndOnPostgres(
+  onPostgres(test)(
     "[FN1] an error, a defect and nothing are outcomes too",
     function* ({ run, takeLog }) {
       const ends = [new Denied(), Effect.die("a bug"), Effect.interrupt, Effect.void]
@@ -90,7 +74,7 @@ describe("idempotency keys", () => {
     }
   )
 
-  inBothAndOnPostgres(
+  onPostgres(test)(
     "[FN1] a retry finds the outcome after a refused commit",
     function* ({ run, stored }) {
       const rival = yield* once(stored.add(tea))
@@ -106,7 +90,7 @@ describe("idempotency keys", () => {
     }
   )
 
-  inBothAndOnPostgres("[FN3] a key is refused for another payload or service", function* (cloud) {
+  onPostgres(test)("[FN3] a key is refused for another payload or service", function* (cloud) {
     const key = { idempotencyKey: "k" }
     yield* cloud.stored.add(tea)
     yield* cloud.run(increment, key)
@@ -117,7 +101,7 @@ describe("idempotency keys", () => {
 })
 
 describe("serializability", () => {
-  inBothAndOnPostgres(
+  onPostgres(test)(
     "[FN2] 50 takers get 40 items, each a different one",
     function* ({ run, stored }) {
       const conflicts = Effect.map(Metric.snapshot, (all) =>
@@ -224,14 +208,11 @@ describe("writes by id", () => {
     assert.deepEqual([runs, yield* countOf("tea")], [40, 41])
   })
 
-  inBothLanguages(
-    "[FN4] a stream of increments does not starve a reader",
-    function* ({ run, stored }) {
-      yield* stored.add({ ...tea, count: 5 })
-      yield* Effect.forkScoped(many(16, Effect.forever(run(increment))))
-      for (const _ of range(3)) assert.isNumber(yield* run(takeSlowly, { timeout: 500 }))
-    }
-  )
+  test("[FN4] a stream of increments does not starve a reader", function* ({ run, stored }) {
+    yield* stored.add({ ...tea, count: 5 })
+    yield* Effect.forkScoped(many(16, Effect.forever(run(increment))))
+    for (const _ of range(3)) assert.isNumber(yield* run(takeSlowly, { timeout: 500 }))
+  })
 
   onPostgres(test)(
     "[FN4] a reader commits during an endless stream of increments",

@@ -9,7 +9,7 @@ import { redirect } from "../../src/rpc/RequestContext.ts"
 import { address } from "../../../harness/cloud.ts"
 import { leaderOf } from "../../../harness/network.ts"
 import { long } from "../../../harness/tags.ts"
-import { type Cloud, Denied, inBothLanguages, items, Run, test } from "./mutations.ts"
+import { type Cloud, Denied, items, Run, test } from "./mutations.ts"
 
 const three = { size: 3 }
 const increment = items.update("tea", { inc: { count: 1 } }, { upsert: true })
@@ -24,7 +24,7 @@ for (const [end, outcome] of [
   [new Denied(), "Denied"],
   [Effect.die("a bug"), "ServiceFailed"]
 ] as const)
-  inBothLanguages(
+  test(
     `[FN1] [FN2] after ${outcome}, an earlier attempt that commits late writes nothing`,
     function* ({ countOf, run }) {
       const [begun, released] = [Latch.makeUnsafe(), Latch.makeUnsafe()]
@@ -62,7 +62,7 @@ test(
   three
 )
 
-long(inBothLanguages)(
+long(test)(
   "[FN1] [FN5] with the leader cut off, no handler or caller sees a fault, and each call counts once",
   function* (cloud) {
     const failures: Array<unknown> = []
@@ -116,17 +116,4 @@ test(
     assert.deepEqual([result, yield* countOf("tea")], ["done", 1])
   },
   three
-)
-
-test(
-  "[FN5] among nodes of language 1, the error says what to upgrade",
-  function* ({ client, countOf, payloadOf }) {
-    const payload = payloadOf(function* () {
-      return yield* Effect.as(increment, "done")
-    })
-    const error = yield* Effect.flip(client.call(Run, payload, { timeout: 3000 }))
-    assert.include(error.message, "needs language 2 on every node")
-    assert.isUndefined(yield* countOf("tea"))
-  },
-  { ...three, language: 1 }
 )

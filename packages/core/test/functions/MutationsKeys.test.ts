@@ -1,5 +1,6 @@
 /** Whose an idempotency key is, and the stored format of keys and outcomes. */
 import { apply } from "@distri/store/apply/apply"
+import { owner } from "@distri/store/apply/mutations"
 import * as State from "@distri/store/state/State"
 import * as Fingerprint from "@distri/store/value/Fingerprint"
 import { assert, it } from "@effect/vitest"
@@ -10,7 +11,6 @@ import * as Layer from "effect/Layer"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Schema from "effect/Schema"
 import * as Outcomes from "../../src/functions/mutations/outcomes.ts"
-import * as ScratchOutcomes from "../../src/functions/mutations/legacy/scratchOutcomes.ts"
 import { Keyring } from "../../src/functions/Keyring.ts"
 import { CloudNode, MemoryTransport, Mutation, type Service, User } from "../../src/index.ts"
 import { clientAs, cloudKey, keyOf } from "../../../harness/callers.ts"
@@ -72,30 +72,26 @@ simulated("[FN3] users of two kinds have separate keys, also with equal ids", ()
 const Change = Schema.Struct({ assignee: Schema.optional(Schema.NullOr(Schema.String)) })
 class Edit extends Mutation.make("Edit", { payload: Change, success: Change }) {}
 
-simulated.each([2, 3])(
-  "[FN32] a key is not reused for `null` in the place of `undefined`, in language %i",
-  (language) =>
-    Effect.gen(function* () {
-      const node = CloudNode.layer(RpcGroup.make(Edit), { listen: address(7401), language })
-      yield* Layer.build(
-        Layer.provide(node, [Edit.toLayer(Effect.succeed), MemoryTransport.layerAs(cloudKey)])
-      )
-      const { call } = yield* clientAs(cloudKey)
-      const edit = (assignee: null | undefined, idempotencyKey: string) =>
-        Effect.match(call(Edit, { assignee }, { idempotencyKey }), {
-          onSuccess: (change) => change.assignee,
-          onFailure: ({ _tag }) => _tag
-        })
-      for (const [first, other] of [
-        [undefined, null],
-        [null, undefined]
-      ] as const) {
-        const results = yield* Effect.forEach([first, other, first], (each) =>
-          edit(each, `${first}`)
-        )
-        assert.deepEqual(results, [first, "InvalidPayload", first])
-      }
-    }).pipe(Effect.provide(Base))
+simulated("[FN32] a key is not reused for `null` in the place of `undefined`", () =>
+  Effect.gen(function* () {
+    const node = CloudNode.layer(RpcGroup.make(Edit), { listen: address(7401) })
+    yield* Layer.build(
+      Layer.provide(node, [Edit.toLayer(Effect.succeed), MemoryTransport.layerAs(cloudKey)])
+    )
+    const { call } = yield* clientAs(cloudKey)
+    const edit = (assignee: null | undefined, idempotencyKey: string) =>
+      Effect.match(call(Edit, { assignee }, { idempotencyKey }), {
+        onSuccess: (change) => change.assignee,
+        onFailure: ({ _tag }) => _tag
+      })
+    for (const [first, other] of [
+      [undefined, null],
+      [null, undefined]
+    ] as const) {
+      const results = yield* Effect.forEach([first, other, first], (each) => edit(each, `${first}`))
+      assert.deepEqual(results, [first, "InvalidPayload", first])
+    }
+  }).pipe(Effect.provide(Base))
 )
 
 const keyring = Keyring.defaultValue()
@@ -110,7 +106,9 @@ it("[FN32] a retry with `undefined` finds the outcome that release 0.1.0 has sto
   )
   assert.equal(id.fingerprint, Fingerprint.of('Edit {"assignee":null}'))
   const outcome = { kind: "success", json: '{"assignee":null}' } as const
-  const mutations = [Outcomes.toMutation(id, "plain", { _tag: "Batch", operations: [] }, outcome)]
+  const mutations = [
+    { ...id.place, batch: { _tag: "Batch", operations: [] }, outcome: `success ${outcome.json}` }
+  ] as const
   const operation = { _tag: "CommitMutations", mutations } as const
   const command = { language: 3, sender: { _tag: "System" }, operation } as const
   const entry = { index: 1 as never, time: State.empty.time, command }
@@ -137,17 +135,36 @@ it("[FN1] keys and outcomes keep their stored format", () => {
   assert.deepEqual(idOf(Mine, "distri-slot/s/7").place, inSlot)
   const { outcome } = Outcomes.encode(Plain, idOf(Plain, "k"), Exit.succeed(7))
   const batch = { _tag: "Batch", operations: [] } as const
-  assert.equal(Outcomes.toMutation(idOf(Plain, "k"), "plain", batch, outcome).outcome, "success 7")
-  assert.deepEqual(ScratchOutcomes.addTo(batch, outcome).operations, [
-    {
-      _tag: "UpdateDocument",
-      collection: "distri--outcomes",
-      id: "last",
-      upsert: true,
-      replace: { kind: "success", json: "7" },
-      returning: "after"
-    }
-  ])
+  assert.match(
+    Outcomes.toMutation(idOf(Plain, "k"), "keyed", batch, outcome).outcome,
+    /^success \S+ \S{12} 7$/
+  )
+})
+
+it("[FN1] a retry finds an outcome of language 2, also behind a stored refusal", () => {
+  const [collection, outcome] = ["distri--outcomes", { kind: "success", json: "7" }] as const
+  const store = { _tag: "UpdateDocument", collection, id: "last", upsert: true } as const
+  const sender = (refusals: number) =>
+    ({ _tag: "Key", owner, key: `${refusals}/["k"]`, fingerprint: 197040121978776 }) as const
+  const commands = [
+    { sender: { _tag: "System" }, operation: { _tag: "CreateCollection", collection } },
+    { sender: sender(0), operation: { _tag: "DeleteCollection", collection: "missing" } },
+    { sender: sender(1), operation: { ...store, replace: outcome, returning: "after" } }
+  ] as const
+  const state = commands.reduce(
+    (before, command, at) =>
+      apply(before, {
+        index: (at + 1) as never,
+        time: before.time,
+        command: { language: 2, ...command }
+      }).state,
+    { ...State.empty, language: 2 }
+  )
+  assert.nestedInclude(Outcomes.statusOf(state, idOf(Plain, "k")), {
+    "outcome.kind": "success",
+    "outcome.json": "7"
+  })
+  assert.deepEqual(Outcomes.statusOf(state, idOf(Plain, "other")), { _tag: "Open" })
 })
 
 it.effect("[FN2] a result of another schema is an unknown outcome, and not a defect", () =>

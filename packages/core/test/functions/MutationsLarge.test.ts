@@ -1,15 +1,11 @@
-/** Mutations that exceed a plain batch, and the language that they need. */
+/** Mutations that exceed a plain batch. */
 import { assert } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
-import * as Backup from "../../src/database/node/Backup.ts"
-import { Collection, db, TakeBackup } from "../../src/index.ts"
+import { Collection, db } from "../../src/index.ts"
 import { onPostgres } from "../../../harness/tags.ts"
-import { type Body, bodyOf, type Cloud, Items, items, once, test } from "./mutations.ts"
+import { type Body, bodyOf, Items, items, once, test } from "./mutations.ts"
 import * as Topics from "./topics.ts"
-
-const languageOf = ({ client }: Pick<Cloud, "client">) =>
-  Effect.map(Backup.read(client.stream(TakeBackup, {})), ({ state }) => state.language)
 
 const shelf = (name: string, length: number) =>
   Array.from({ length }, (_, at) => ({ _id: `${name}${at}`, count: 0, shelf: name }))
@@ -29,26 +25,26 @@ const large: Record<string, readonly [Body, number]> = {
 }
 
 for (const [name, [body, left]] of Object.entries(large))
-  onPostgres(test)(`[FN24] ${name} commits in language 4`, function* (cloud) {
+  onPostgres(test)(`[FN24] ${name} commits`, function* (cloud) {
     yield* cloud.stored.addAll([...shelf("a", 120), ...shelf("b", 120)])
     assert.notEqual(yield* cloud.run(body), "ServiceFailed", cloud.takeLog())
-    assert.deepEqual([yield* cloud.stored.count(), yield* languageOf(cloud)], [left, 4])
+    assert.equal(yield* cloud.stored.count(), left)
   })
 
-onPostgres(test)("[FN24] [WR14] what fits into a plain batch keeps language 3", function* (cloud) {
-  yield* cloud.stored.addAll([...shelf("a", 98), ...shelf("b", 120)])
-  assert.equal(yield* cloud.run(clear), 218)
-  yield* cloud.run(function* () {
-    yield* Effect.andThen(items.addAll(shelf("c", 99)), times(1000, items.get("c0")))
-  })
-  const failed = yield* cloud.run(function* () {
-    yield* items.addAll([...shelf("d", 150), ...shelf("c", 1)])
-  })
-  assert.deepEqual(
-    [failed, yield* cloud.stored.count(), yield* languageOf(cloud)],
-    ["DuplicateKey", 99, 3]
-  )
-})
+onPostgres(test)(
+  "[FN24] what just fits into a plain batch commits, and a failure writes nothing",
+  function* (cloud) {
+    yield* cloud.stored.addAll([...shelf("a", 98), ...shelf("b", 120)])
+    assert.equal(yield* cloud.run(clear), 218)
+    yield* cloud.run(function* () {
+      yield* Effect.andThen(items.addAll(shelf("c", 99)), times(1000, items.get("c0")))
+    })
+    const failed = yield* cloud.run(function* () {
+      yield* items.addAll([...shelf("d", 150), ...shelf("c", 1)])
+    })
+    assert.deepEqual([failed, yield* cloud.stored.count()], ["DuplicateKey", 99])
+  }
+)
 
 onPostgres(test)(
   "[FN24] [FN2] a large mutation runs again if a match comes in between",
@@ -78,23 +74,6 @@ onPostgres(test)(
   }
 )
 
-for (const language of [2, 3])
-  test(
-    `[FN24] the log names the node that keeps a large mutation in language ${language}`,
-    function* (cloud) {
-      yield* cloud.stored.addAll([...shelf("a", 120), ...shelf("b", 120)])
-      assert.deepEqual(
-        [yield* cloud.run(clear), yield* cloud.stored.count()],
-        ["ServiceFailed", 240]
-      )
-      assert.match(
-        cloud.takeLog(),
-        new RegExp(`needs language 4 .*7401 .*\`language: ${language}\``)
-      )
-    },
-    { language }
-  )
-
 const fanOut = Topics.Numbers.consume("fan", (number) =>
   Effect.andThen(items.addAll(shelf(`${number}-`, number)), Topics.append("fan", number))
 )
@@ -107,14 +86,4 @@ onPostgres(Topics.test)(
     assert.deepEqual(yield* cloud.awaitList("fan", 5), [1, 150, 2, 120, 130])
     assert.equal(yield* cloud.database.documents.count("items"), 403)
   }
-)
-
-Topics.test(
-  "[FN24] a consumer says that it waits for language 4",
-  function* ({ consume, list, logged, publish }) {
-    yield* Effect.andThen(publish(1, 150), consume(fanOut))
-    yield* Topics.until(Effect.sync(() => logged.some((line) => line.includes("needs language 4"))))
-    assert.deepEqual(yield* list("fan"), [1])
-  },
-  { language: 3 }
 )

@@ -12,7 +12,6 @@ import { Keyring, type Secret } from "../../src/functions/Keyring.ts"
 import { type CloudNodeOptions, Database, Mutation, Service } from "../../src/index.ts"
 import { CurrentRequest } from "../../src/rpc/RequestContext.ts"
 import { clientAs, cloudKey } from "../../../harness/callers.ts"
-import { address } from "../../../harness/cloud.ts"
 import { Denied, startNode, tagOf, test } from "./users.ts"
 
 const { String: Text, Struct } = Schema
@@ -83,74 +82,49 @@ test("[SE21] a JWT is sealed although no schema hints at it", function* () {
   assert.notInclude(yield* stored, jwt)
 })
 
-for (const language of [2, 4]) {
-  test(`[SE20] [SE21] other passwords and tokens leave the same in the database, up to language ${language}`, function* () {
-    const storedFor = Effect.fnUntraced(function* (secret: string) {
-      const { call, stored } = yield* start({ language }, secret)
-      const results = yield* Effect.all([
-        call(Login, { password: secret }, "distri-slot/s/1"),
-        call(Login, { password: secret }, "1"),
-        call(Nested, [{ newPin: secret }], "2"),
-        call(Hidden, Redacted.make(secret), "3"),
-        call(Marked, secret, "4"),
-        call(Refuse, secret, "5")
-      ])
-      assert.deepEqual(results, [...[1, 2, 3, 4, 5].map((run) => secret + run), "Reset"])
-      return yield* stored
-    }, Effect.scoped)
-    assert.equal(yield* storedFor("horse"), yield* storedFor("staple"))
-  })
+test(`[SE20] [SE21] other passwords and tokens leave the same in the database`, function* () {
+  const storedFor = Effect.fnUntraced(function* (secret: string) {
+    const { call, stored } = yield* start({}, secret)
+    const results = yield* Effect.all([
+      call(Login, { password: secret }, "distri-slot/s/1"),
+      call(Login, { password: secret }, "1"),
+      call(Nested, [{ newPin: secret }], "2"),
+      call(Hidden, Redacted.make(secret), "3"),
+      call(Marked, secret, "4"),
+      call(Refuse, secret, "5")
+    ])
+    assert.deepEqual(results, [...[1, 2, 3, 4, 5].map((run) => secret + run), "Reset"])
+    return yield* stored
+  }, Effect.scoped)
+  assert.equal(yield* storedFor("horse"), yield* storedFor("staple"))
+})
 
-  test(`[SE21] [SE23] a replay needs the password and the secret, up to language ${language}`, function* () {
-    const { call, secrets } = yield* start({ language })
-    const login = (password: string) => call(Login, { password }, "k")
-    const plain = (spin: string) => call(Plain, { spin }, "distri-slot/s/1")
-    yield* login("right")
-    const race = Effect.forEach(["a", "b", "a", "b"], (each) => call(Marked, each, "race"), {
-      concurrency: 4
-    })
-    assert.match((yield* race).toSorted().join(), /^InvalidPayload,InvalidPayload,(t\d),\1$/)
-    const first = yield* plain("up")
-    secrets.unshift(perfect("b"))
-    const again = Effect.all([login("right"), login("wrong"), plain("up"), plain("down")])
-    assert.deepEqual(yield* again, ["t1", "InvalidPayload", first, "InvalidPayload"])
-    secrets.pop()
-    assert.deepEqual(yield* again, ["UnknownOutcome", "UnknownOutcome", first, first])
-    assert.equal(yield* call(Marked, "up", "distri-slot/s/1"), "InvalidPayload")
+test(`[SE21] [SE23] a replay needs the password and the secret`, function* () {
+  const { call, secrets } = yield* start()
+  const login = (password: string) => call(Login, { password }, "k")
+  const plain = (spin: string) => call(Plain, { spin }, "distri-slot/s/1")
+  yield* login("right")
+  const race = Effect.forEach(["a", "b", "a", "b"], (each) => call(Marked, each, "race"), {
+    concurrency: 4
   })
-}
+  assert.match((yield* race).toSorted().join(), /^InvalidPayload,InvalidPayload,(t\d),\1$/)
+  const first = yield* plain("up")
+  secrets.unshift(perfect("b"))
+  const again = Effect.all([login("right"), login("wrong"), plain("up"), plain("down")])
+  assert.deepEqual(yield* again, ["t1", "InvalidPayload", first, "InvalidPayload"])
+  secrets.pop()
+  assert.deepEqual(yield* again, ["UnknownOutcome", "UnknownOutcome", first, first])
+  assert.equal(yield* call(Marked, "up", "distri-slot/s/1"), "InvalidPayload")
+})
 
-test("[SE20] any payload is keyed under a generated key, and under a given one from language 4 on", function* () {
+test("[SE20] any payload is keyed under a generated key, and under a given one", function* () {
   const storedFor = Effect.fnUntraced(function* (spin: string) {
-    const { call, host, stored } = yield* start()
+    const { call, stored } = yield* start()
     yield* call(Plain, { spin }, "distri-slot/s/1")
-    yield* host.enableLanguage(4)
     yield* call(Plain, { spin }, "k")
     return yield* stored
   }, Effect.scoped)
   assert.equal(yield* storedFor("up"), yield* storedFor("down"))
-})
-
-test("[SE22] outcomes have the form of 0.1.0 where that release may have to replay them", function* () {
-  const { call, stored } = yield* start()
-  yield* call(Plain, { spin: "" }, "1")
-  yield* call(Unmarked, { token: "" }, "2")
-  const options = { listen: address(7402), seeds: [address(7401)], language: 3 }
-  const old = yield* startNode(RpcGroup.make(), Layer.empty, options)
-  yield* Effect.sleep("1 second")
-  yield* call(Login, { password: "" }, "3")
-  yield* call(Marked, "", "4")
-  yield* old.stop
-  yield* Effect.sleep("15 seconds")
-  assert.equal(yield* call(Login, { password: "" }, "3"), "t3")
-  assert.equal(yield* call(Login, { password: "" }, "5"), "t5")
-  assert.deepEqual([...(yield* stored).match(/(?<=success \\")t\d/g)!], ["t1", "t2", "t3"])
-})
-
-test("[SE22] a node that keeps the way back to 0.1.0 stores that form itself", function* () {
-  const { call, stored } = yield* start({ language: 3 })
-  yield* call(Login, { password: "" }, "k")
-  assert.include(yield* stored, 'success \\"t1')
 })
 
 test("[SE25] the slots of a client do not give away its other keys", function* () {

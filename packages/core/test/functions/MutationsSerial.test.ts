@@ -36,7 +36,7 @@ function* next() {
 
 const setTo = (count: number) => bodyOf(items.update("tea", { set: { count } }))
 
-/** The first mutation enables language 3. */
+/** The first mutation enables the language. */
 const addTea = (cloud: Cloud) => cloud.run(bodyOf(items.add({ _id: "tea", count: 0 })))
 
 /** Counts the runs of `body`. */

@@ -1,4 +1,4 @@
-/** What language 3 adds to mutations: results that the client acknowledges, and shared log entries. */
+/** Results that the client acknowledges, and shared log entries. */
 import { assert, it } from "@effect/vitest"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
@@ -9,7 +9,6 @@ import * as Schema from "effect/Schema"
 import { Families } from "../../src/functions/pure/Families.ts"
 import { Backup, Collection, db, TakeBackup } from "../../src/index.ts"
 import { CurrentRequest } from "../../src/rpc/RequestContext.ts"
-import { address } from "../../../harness/cloud.ts"
 import { leaderOf } from "../../../harness/network.ts"
 import { long, onPostgres } from "../../../harness/tags.ts"
 import { type Cloud, items, many, Run, test } from "./mutations.ts"
@@ -271,24 +270,4 @@ onPostgres(long(test))(
     assert.equal(new Set(found.map((each) => each.rev)).size, 30)
   },
   optimistic
-)
-
-long(test)(
-  "[WR14] [FN1] the first mutation enables language 3 once all nodes know it, and earlier outcomes stay",
-  function* (cloud) {
-    const [first] = cloud.nodes
-    const key = { idempotencyKey: "k", node: address(first!.port) }
-    const result = yield* cloud.run(draw, key)
-    assert.equal((yield* stateOf(cloud)).language, 2)
-    for (const { port, stop } of cloud.nodes) {
-      yield* stop
-      yield* cloud.start(port)
-      yield* Effect.sleep("3 seconds")
-    }
-    assert.equal((yield* stateOf(cloud)).language, 2)
-    yield* cloud.run(draw)
-    assert.equal((yield* stateOf(cloud)).language, 3)
-    assert.deepEqual([yield* cloud.run(draw, key), yield* cloud.countOf("tea")], [result, 2])
-  },
-  { size: 3, language: 2 }
 )

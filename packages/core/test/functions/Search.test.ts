@@ -2,8 +2,6 @@
 import { assert } from "@effect/vitest"
 import { Effect, Layer, Schema } from "effect"
 import { Collection, db } from "../../src/index.ts"
-import { startClient } from "../../../harness/cloud.ts"
-import { makeNetwork } from "../../../harness/network.ts"
 import { settle } from "./liveCloud.ts"
 import { once } from "./mutations.ts"
 import { inOrgs, Look, lookup, Me, Run, start, test, Tickets, tickets } from "./tenants.ts"
@@ -104,29 +102,6 @@ test("[TX10] a query finds variants, also live, and a mutation only the plain wo
   assert.deepEqual(yield* call(Run, Effect.andThen(add("other", "tray"), read)), ["v2", 1, 1, 1])
   yield* call(Run, Effect.asVoid(notes.deleteAll(typed.filter)))
   assert.equal(yield* call(Look, notes.count(typed.filter)), 2)
-})
-
-test("[TX8] before language 4, a query searches, and a mutation names the node", function* () {
-  const { call, client, payloadOf } = yield* start(undefined, { language: 3 })
-  const byAda = { $search: { text: "ADA", fields: ["by"] } } as const
-  assert.equal(yield* call(Look, tickets.count(byAda)), 1)
-  const deleting = client.call(Run, payloadOf(Effect.asVoid(tickets.deleteAll(byAda))))
-  assert.match(
-    String(yield* Effect.flip(Me.as({ id: "ada" })(deleting))),
-    /"\$search" needs language 4 .*7401/
-  )
-})
-
-test("[TX9] a declared index is created when the last older node has left", function* (takeLog) {
-  const network = yield* makeNetwork
-  const older = yield* network.start(7401, [], { language: 3 })
-  const { documents } = yield* startClient([7401])
-  yield* documents.execute({ _tag: "CreateCollection", collection: "notes" })
-  yield* network.start(7402, [7401], { collections: [Notes] })
-  yield* Effect.sleep("6 seconds")
-  assert.match(takeLog(), /"\$words" needs language 4 .*7401/)
-  yield* Effect.andThen(older.stop, Effect.sleep("15 seconds"))
-  assert.lengthOf((yield* documents.describe!("notes"))!.indexes, 1)
 })
 
 test("a rule's search names fields of the schema", function* (takeLog) {

@@ -24,25 +24,21 @@ function* increment() {
 }
 
 describe("publishing", () => {
-  for (const [language, register] of [
-    [2, test],
-    [3, onPostgres(test)]
-  ] as const)
-    register(
-      `[EV1] an event exists exactly if its mutation commits, in language ${language}`,
-      function* ({ awaitList, consume, publish, run }) {
-        yield* publish(1, 2)
-        const failed = yield* run(function* () {
-          yield* Numbers.publish(3)
-          yield* Effect.die("a bug")
-        })
-        assert.deepEqual([failed, yield* publish(4, 0.5)], ["ServiceFailed", "ServiceFailed"])
-        yield* consume(Layer.merge(appender("a"), appender("b")))
-        yield* publish(5)
-        for (const name of ["a", "b"]) assert.deepEqual(yield* awaitList(name, 3), [1, 2, 5])
-      },
-      { language, database: "nodes" }
-    )
+  onPostgres(test)(
+    "[EV1] an event exists exactly if its mutation commits",
+    function* ({ awaitList, consume, publish, run }) {
+      yield* publish(1, 2)
+      const failed = yield* run(function* () {
+        yield* Numbers.publish(3)
+        yield* Effect.die("a bug")
+      })
+      assert.deepEqual([failed, yield* publish(4, 0.5)], ["ServiceFailed", "ServiceFailed"])
+      yield* consume(Layer.merge(appender("a"), appender("b")))
+      yield* publish(5)
+      for (const name of ["a", "b"]) assert.deepEqual(yield* awaitList(name, 3), [1, 2, 5])
+    },
+    { database: "nodes" }
+  )
 
   onPostgres(test)("[EV1] publishers do not conflict", function* ({ publish, run }) {
     yield* publish(0)

@@ -6,10 +6,9 @@ import * as RpcClient from "effect/rpc/RpcClient"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
-import { Client, CurrentRequest, Query, Service, Transport, User } from "../../src/index.ts"
+import { Client, CurrentRequest, Query, Service, User } from "../../src/index.ts"
 import type { Claims } from "../../src/rpc/Claims.ts"
 import { clientAs, cloudKey, connect, keyOf, local, nothing } from "../../../harness/callers.ts"
-import { address } from "../../../harness/cloud.ts"
 import { ada, json, Me, myId, parse, startNode, tagOf, test } from "./users.ts"
 
 const mine = { success: Schema.String, user: Me, callers: "anyone" } as const
@@ -116,36 +115,6 @@ test("a node refuses a user or headers beyond their limits", function* () {
   assert.equal(yield* send({ user: JSON.stringify(userOf(4097)) }), "InvalidPayload")
   assert.equal(yield* send({ user, headers: headersOf(8193) }), "InvalidPayload")
   assert.equal(yield* send({ user: "{" }), "NotAuthorized")
-})
-
-/** Makes a hello that of the first release. */
-const downgrade = (frame: Uint8Array) => {
-  const text = new TextDecoder().decode(frame)
-  return text.includes('"distri":1')
-    ? json({ ...JSON.parse(text), protocol: { min: 1, max: 1 } })
-    : frame
-}
-
-test("a user or headers are never dropped for protocol 1", function* () {
-  yield* start
-  const transport = yield* Transport
-  const dial: typeof transport.dial = (to) =>
-    Effect.map(transport.dial(to), ({ close, receive, remote, send }) => ({
-      close,
-      remote,
-      send: (head, body) => send(downgrade(head), body),
-      receive: Effect.map(receive, (frames) => frames.map(downgrade) as never)
-    }))
-  yield* Effect.gen(function* () {
-    const { call } = yield* Client
-    assert.equal(yield* call(Claimed, undefined), "none")
-    const withHeaders = RpcClient.withHeaders(call(Claimed, undefined), { tenant: "a" })
-    for (const attempt of [withHeaders, ada(call(Who, undefined))])
-      assert.include((yield* Effect.flip(attempt)).message, "for a user or headers")
-  }).pipe(
-    Effect.provide(Client.layer({ seeds: [address(7401)] })),
-    Effect.provideService(Transport, { ...transport, dial })
-  )
 })
 
 it("User.make and Service.make name their mistakes", () => {

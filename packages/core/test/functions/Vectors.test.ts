@@ -257,34 +257,6 @@ it.effect("[VE1] a schema generates valid vectors, and numbers keep their direct
   })
 )
 
-test("[VE7] language 5 is enabled only by an index or a mutation that needs it", function* () {
-  const Plain = Collection.make("plain", { document: Notes.document, open: true })
-  const { call, client, payloadOf, store } = yield* start(undefined, { language: 4 })
-  yield* store(Effect.asVoid(db(Plain).add({ _id: "1", org: "a", body: "", embedding: at(0) })))
-  assert.equal(yield* call(Look, db(Plain).count({ $near })), 1)
-  const deleting = client.call(Run, payloadOf(Effect.asVoid(db(Plain).deleteAll({ $near }))))
-  assert.match(
-    String(yield* Effect.flip(Me.as({ id: "ada" })(deleting))),
-    /"\$near" needs language 5 .*7401/
-  )
-})
-
-test("[VE7] a declared index is created when the last older node has left", function* (takeLog) {
-  const network = yield* makeNetwork
-  const older = yield* network.start(7401, [], { language: 4 })
-  const client = yield* startClient([7401])
-  yield* client.documents.execute({ _tag: "CreateCollection", collection: "notes" })
-  yield* network.start(7402, [7401], { collections: [Notes] })
-  yield* Effect.sleep("6 seconds")
-  assert.match(takeLog(), /"\$vector" needs language 5 .*7401/)
-  const direct = client.collection(Notes)
-  yield* direct.add({ _id: "1", org: "a", body: "", embedding: at(0) })
-  const search = { filter: { org: "a", $near } }
-  assert.lengthOf((yield* direct.read(search)).found, 1)
-  yield* Effect.andThen(older.stop, Effect.sleep("15 seconds"))
-  assert.include(yield* direct.explain(search), { index: "similar", matched: 1 })
-})
-
 const ranking = (ids: string) => Array.from(ids, (_id) => ({ _id }))
 
 it("[VE8] fused rankings prefer what several of them rank well", () => {

@@ -142,12 +142,6 @@ export const test = (
     ) as Effect.Effect<void>
   })
 
-/** Below language 3, outcomes are stored in another way, and no mutations share an entry. */
-export const inBothLanguages: typeof test = (name, body, options) => {
-  for (const language of [2, 3])
-    test(`${name}, in language ${language}`, body, { ...options, language })
-}
-
 export const tagOf = <A, E extends { readonly _tag: string }, R>(effect: Effect.Effect<A, E, R>) =>
   effect.pipe(Effect.catch(({ _tag }) => Effect.succeed(_tag)))
 

@@ -81,18 +81,6 @@ describe("Names", () => {
     }).pipe(Effect.provide(Own))
   )
 
-  it.effect("a named node refuses a node of the first release, which would dial the name", () =>
-    Effect.gen(function* () {
-      const { unsupported, rejectionReason } = yield* NameRegistry
-      assert.isUndefined(rejectionReason(reportOf("new", { protocol: { min: 1, max: 2 } })))
-      assert.include(
-        rejectionReason(reportOf("old", { protocol: { min: 1, max: 1 } })),
-        "until all nodes"
-      )
-      assert.strictEqual((yield* Effect.flip(unsupported))._tag, "NamesNotKnown")
-    }).pipe(Effect.provide(Own))
-  )
-
   simulated(
     "[SE10] the second process stops with the address of the first, and the cloud keeps running",
     () =>
@@ -133,7 +121,7 @@ const makeInbound = Effect.gen(function* () {
 })
 
 const addressIn = (head: Uint8Array, body: Uint8Array): string => {
-  const frame = Wire.decode(Wire.headCodecOf(2), Uint8Array.from([...head, ...body]))
+  const frame = Wire.decode(Uint8Array.from([...head, ...body]))
   assert(frame._tag === "Success" && frame.success._tag === "Node")
   return (frame.success.info as UpdateInfo).address
 }

@@ -27,7 +27,7 @@ it.effect.each([
     const answer = yield* answerOf(endpoint, { service: "HandsBack", mode: "bytes" })
     assert.strictEqual(answer.outcome, "refused")
     if (answer.outcome !== "refused") return
-    Wire.encodeReply(Wire.headCodecOf(2), 1, {
+    Wire.encodeReply(1, {
       outcome: "refused",
       size: 0,
       load,

@@ -2,7 +2,8 @@ import { assert, describe, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import { TestClock } from "effect/testing"
-import { release } from "../../src/rpc/Handshake.ts"
+import { nodeEntry } from "../../src/rpc/DenyList.ts"
+import { protocol, release } from "../../src/rpc/Handshake.ts"
 import { Transport } from "../../src/transport/Transport.ts"
 import { address, Base, Echo, startClient, startNode } from "../../../harness/cloud.ts"
 import { passing } from "../passing.ts"
@@ -21,6 +22,18 @@ const readAll = Effect.fnUntraced(function* (connection: {
   return frames
 })
 
+const helloOf = (fields: object) =>
+  bytes(JSON.stringify({ distri: 1, protocol: { min: 1, max: 2 }, ...fields }))
+
+const listenAs = Effect.fnUntraced(function* (port: number, fields: object) {
+  const listener = yield* (yield* Transport).listen(address(port))
+  yield* Effect.forkScoped(
+    listener.run((connection) =>
+      Effect.andThen(connection.send(helloOf(fields)), readAll(connection))
+    )
+  )
+})
+
 describe("Handshake", () => {
   it.effect("closes a connection that sends no hello within 5 seconds", () =>
     Effect.gen(function* () {
@@ -37,22 +50,44 @@ describe("Handshake", () => {
 
   simulated("[CL20] a client of a node of another release gets both versions, at once", () =>
     Effect.gen(function* () {
-      const transport = yield* Transport
-      const listener = yield* transport.listen(address(7401))
-      const hello = { distri: 1, protocol: { min: 8, max: 9 }, release: "9.0.0", node: "n" }
-      yield* listener
-        .run((connection) =>
-          Effect.andThen(connection.send(bytes(JSON.stringify(hello))), readAll(connection))
-        )
-        .pipe(Effect.forkScoped)
+      yield* listenAs(7401, { protocol: { min: 8, max: 9 }, release: "9.0.0", node: "n" })
       const client = yield* startClient([7401])
       const error = yield* Effect.flip(client.call(Echo, bytes("x")))
       assert.deepInclude(error, {
         _tag: "VersionMismatch",
         what: "protocol",
-        ours: `1 to 2 (release ${release})`,
+        ours: `2 (release ${release})`,
         theirs: "8 to 9 (release 9.0.0)"
       })
+    }).pipe(Effect.scoped, Effect.provide(Base))
+  )
+
+  simulated(
+    "[CL28] a node refuses a caller that is older than 0.6.0, and says how to upgrade",
+    () =>
+      Effect.gen(function* () {
+        yield* startNode(7401)
+        const answerTo = Effect.fnUntraced(function* (fields: object) {
+          const connection = yield* (yield* Transport).dial(address(7401))
+          yield* connection.send(helloOf(fields))
+          return JSON.parse(text((yield* connection.receive)[0]))
+        })
+        const { why } = yield* answerTo({ release: "0.5.0", node: "b" })
+        assert.match(why.reason, /runs 0\.5\.0; upgrade it to 0\.6\.0 first/)
+        assert.equal(why.name, nodeEntry("b"), "makes the old node stop")
+        assert.property(yield* answerTo({ release: "0.0.0", protocol: { min: 1, max: 1 } }), "why")
+        for (const accepted of ["0.6.0", "0.10.0", "1.0.0"])
+          assert.deepInclude(yield* answerTo({ release: accepted }), { protocol, release })
+      }).pipe(Effect.scoped, Effect.provide(Base))
+  )
+
+  simulated("[CL28] neither a client nor a starting node accepts a node of 0.5.0", () =>
+    Effect.gen(function* () {
+      yield* listenAs(7401, { release: "0.5.0", node: "old" })
+      const advice = /other side has 0\.5\.0; upgrade the older side one release at a time/
+      const client = yield* startClient([7401])
+      assert.match((yield* Effect.flip(client.call(Echo, bytes("x")))).message, advice)
+      assert.match(String(yield* Effect.flip(Effect.sandbox(startNode(7402, [7401])))), advice)
     }).pipe(Effect.scoped, Effect.provide(Base))
   )
 

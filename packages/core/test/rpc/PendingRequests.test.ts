@@ -6,7 +6,6 @@ import { type Reply, type Request, RequestLost } from "../../src/rpc/ClientConne
 import { PendingRequests } from "../../src/rpc/internal/pendingRequests.ts"
 import * as Wire from "../../src/rpc/Wire.ts"
 
-const heads = Wire.headCodecOf(2)
 const load = { inFlight: 0, queued: 0, meanMs: 0, log: "", version: 0 }
 
 /** A `PendingRequests` that records which requests were sent, and how each ended. */
@@ -17,7 +16,6 @@ const open = (limits = { requests: 256, bytes: 1000 }) => {
   const later: Array<() => void> = []
   const pending = new PendingRequests({
     lastReceivedMs: () => 0,
-    headCodec: heads,
     limits,
     send: (id) => sent.push(id),
     open: () => assert.fail("no request streams"),
@@ -42,8 +40,7 @@ const open = (limits = { requests: 256, bytes: 1000 }) => {
   }
   const take = (head: Uint8Array, part = new Uint8Array()) =>
     pending.handleFrame(Bytes.concat([head, part])) ?? Effect.void
-  const answer = (id: number) =>
-    take(Wire.encodeReply(heads, id, { outcome: "success", size: 0, load }))
+  const answer = (id: number) => take(Wire.encodeReply(id, { outcome: "success", size: 0, load }))
   return { answer, ended, endTurn, sent, pending, request, take, uploaded }
 }
 
@@ -68,7 +65,7 @@ describe("PendingRequests", () => {
         const right = request()
         const wrong = request()
         for (const { id } of [right, wrong])
-          yield* take(Wire.encodeReply(heads, id, head), body.subarray(0, Wire.chunkBytes))
+          yield* take(Wire.encodeReply(id, head), body.subarray(0, Wire.chunkBytes))
         yield* take(Wire.encodeChunk(right.id), body.subarray(Wire.chunkBytes))
         assert.deepStrictEqual(ended.get(right.made), { head, body })
         const part = new Uint8Array(length)

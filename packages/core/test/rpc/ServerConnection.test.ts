@@ -109,9 +109,8 @@ describe("ServerConnection", () => {
         const served = yield* Effect.provideService(serve(), Clock.Clock, clock)
         started = served.started
         const ids = Array.from({ length: 200 }, (_, at) => at + 1)
-        const codec = Wire.headCodecOf(2)
         const [first, ...rest] = ids.map((id) =>
-          Uint8Array.from([...Wire.encodeRequest(codec, id, { ...upload, size: 1 }), id])
+          Uint8Array.from([...Wire.encodeRequest(id, { ...upload, size: 1 }), id])
         )
         yield* served.say(first!, ...rest)
         const runs: Array<number> = []
@@ -142,7 +141,7 @@ describe("ServerConnection", () => {
             body?.length ? Effect.sleep(secondsPerChunk * 1000) : Effect.void,
           close: Effect.map(Clock.currentTimeMillis, (nowMs) => void (closedAtMs ??= nowMs))
         })
-        yield* say(Wire.encodeRequest(Wire.headCodecOf(2), 1, upload))
+        yield* say(Wire.encodeRequest(1, upload))
         yield* TestClock.adjust("1 millis")
         const startMs = yield* Clock.currentTimeMillis
         const reply = responders[0]!(
@@ -165,7 +164,7 @@ describe("ServerConnection", () => {
           say(Uint8Array.from([...Wire.encodeChunk(id), ...part]))
         const body = new Uint8Array(Wire.chunkBytes + 4464)
         for (const id of [1, 2]) {
-          yield* say(Wire.encodeRequest(Wire.headCodecOf(2), id, { ...upload, size: body.length }))
+          yield* say(Wire.encodeRequest(id, { ...upload, size: body.length }))
           yield* send(id, body.subarray(0, Wire.chunkBytes))
         }
         yield* send(1, body.subarray(Wire.chunkBytes))

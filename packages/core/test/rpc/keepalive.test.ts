@@ -189,7 +189,7 @@ const speechless = Effect.fnUntraced(function* (name: string, port: number) {
   const hear = (frame: Uint8Array) => {
     // The first frame is the hello.
     if (frame[0] === 0x7b) return
-    const message = Result.getOrThrow(Wire.decode(Wire.headCodecOf(2), frame))
+    const message = Result.getOrThrow(Wire.decode(frame))
     heard.push(message._tag)
     if (message._tag === "Probe") probe = message.id
   }

@@ -118,7 +118,7 @@ it.live("[AC8] a new member of db, a client or a database needs a door here", ()
         [
           "database",
           Context.get(node, Database),
-          "documents transaction executeFromAfar executeAll getNow poll localBackup host reserve openSession version versionNow time barrier running integrity usage fullness slowQueries missingIndexes collections follow digest"
+          "documents transaction executeAll getNow poll localBackup host reserve openSession version versionNow time barrier running integrity usage fullness slowQueries missingIndexes collections follow digest"
         ]
       ] as const) {
         const others = Object.keys(members).filter((key) => !names.includes(`${name} ${key}`))

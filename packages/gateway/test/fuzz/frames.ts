@@ -8,16 +8,16 @@ import { utf8 } from "../../../harness/badInput.ts"
 import { messageBytesMax, path, subprotocol } from "../../src/internal/websocket/wire.ts"
 
 export interface Request {
-  readonly protocol: 1 | 2
   readonly target: Wire.Target
   readonly user?: string | undefined
   readonly body: Uint8Array
 }
 
-export const hello = (max: number) =>
-  utf8(JSON.stringify({ distri: 1, protocol: { min: 1, max }, release: Handshake.release }))
+export const hello = utf8(
+  JSON.stringify({ distri: 1, protocol: Handshake.protocol, release: Handshake.release })
+)
 
-export const framesOf = ({ body, protocol, target, user }: Request): Array<Uint8Array> => {
+export const framesOf = ({ body, target, user }: Request): Array<Uint8Array> => {
   const head = {
     target,
     size: body.length,
@@ -26,9 +26,9 @@ export const framesOf = ({ body, protocol, target, user }: Request): Array<Uint8
     log: "",
     seen: 0
   }
-  const first = Wire.encodeRequest(Wire.headCodecOf(protocol), 1, user ? { ...head, user } : head)
+  const first = Wire.encodeRequest(1, user ? { ...head, user } : head)
   if (body.length <= Wire.inlineMaxBytes) return [Buffer.concat([first, body])]
-  const chunks = Wire.chunks(body, 0).map((part) => Buffer.concat([Wire.encodeChunk(1), part]))
+  const chunks = Wire.chunks(body).map((part) => Buffer.concat([Wire.encodeChunk(1), part]))
   return [new Uint8Array(first), ...chunks]
 }
 
@@ -44,12 +44,7 @@ const probeId = 2 ** 31
  * Sends `frames` on a new connection to `address`, a node's or a gateway's. Returns the outcome of the first
  * reply, or `closed`. Frames that may not be a request get no reply, so with `probes` an answer to a probe counts.
  */
-export const exchange = (
-  address: string,
-  protocol: number,
-  frames: ReadonlyArray<Uint8Array>,
-  probes: boolean
-) =>
+export const exchange = (address: string, frames: ReadonlyArray<Uint8Array>, probes: boolean) =>
   new Promise<string>((resolve) => {
     const probe = probes ? [Wire.encodeProbe(probeId, "")] : []
     const bytes = Buffer.concat([...frames, ...probe].map(withLength))
@@ -64,7 +59,7 @@ export const exchange = (
       while (received.length >= 4 && received.length >= 4 + received.readUInt32BE()) {
         const frame = received.subarray(4, 4 + received.readUInt32BE())
         received = received.subarray(4 + frame.length)
-        const message = Result.getOrUndefined(Wire.decode(Wire.headCodecOf(protocol), frame))
+        const message = Result.getOrUndefined(Wire.decode(frame))
         if (isHello) isHello = false
         else if (message?._tag === "Load") end("ignored")
         else if (message?._tag === "Reply") end(message.head.refusal?._tag ?? message.head.outcome)

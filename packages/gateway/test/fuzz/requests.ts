@@ -174,18 +174,16 @@ const callByName: Generator = (random, { clients: [client] }) => {
 const rawRequest = (random: Random, bytesMax: number): Frames.Request => {
   const called = random.pick(callable)
   const mode = random.pick(["typed", "compact", "compact", "tolerant", "bytes"] as const)
-  const protocol = (mode === "typed" || mode === "bytes") && random.chance(0.3) ? 1 : 2
   const text = payloadFor(random, called, bytesMax)
   const service = called.service._tag
-  if (protocol === 2 && random.chance(0.05)) {
+  if (random.chance(0.05)) {
     const user = `{"id":"a","more":${json(random, 4000)}}`.slice(0, 9000)
-    return { protocol, target: { service: "Who", mode: "bytes" }, user, body: new Uint8Array() }
+    return { target: { service: "Who", mode: "bytes" }, user, body: new Uint8Array() }
   }
-  if (mode === "bytes")
-    return { protocol, target: { service, mode }, body: maybeMutated(random, text) }
+  if (mode === "bytes") return { target: { service, mode }, body: maybeMutated(random, text) }
   const fingerprint = mode === "tolerant" ? {} : { fingerprint: Fingerprint.of(called.service) }
   const body = binaryBody(random, called, mode, text, bytesMax)
-  return { protocol, target: { service, mode, ...fingerprint }, body }
+  return { target: { service, mode, ...fingerprint }, body }
 }
 
 const rawFrames: Generator = (random, { gateway, node }) => {
@@ -194,8 +192,8 @@ const rawFrames: Generator = (random, { gateway, node }) => {
     random,
     address === node && random.chance(0.2) ? nodeBytesMax : gatewayBytesMax
   )
-  const { body, protocol, target } = request
-  const frames = [Frames.hello(protocol), ...Frames.framesOf(request)]
+  const { body, target } = request
+  const frames = [Frames.hello, ...Frames.framesOf(request)]
   const isDamaged = random.chance(0.2)
   if (isDamaged) {
     const at = random.pick([0, 1, 1, 1, frames.length - 1])
@@ -207,7 +205,7 @@ const rawFrames: Generator = (random, { gateway, node }) => {
   return {
     title: `${isDamaged ? "damaged " : ""}frames for ${target.service}, ${target.mode}, to the ${address === node ? "node" : "WebSocket"}`,
     bytes: body.length,
-    send: () => Frames.exchange(address, protocol, frames, isDamaged)
+    send: () => Frames.exchange(address, frames, isDamaged)
   }
 }
 

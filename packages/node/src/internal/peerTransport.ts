@@ -68,7 +68,7 @@ export const toDuplex = Effect.fnUntraced(function* (relayConnection: Connection
     read: () => void readRequested.openUnsafe(),
     writev: (writes, done) => {
       const bytes = Buffer.concat(writes.map(({ chunk }) => chunk))
-      const frames = Wire.chunks(bytes, /* from */ 0)
+      const frames = Wire.chunks(bytes)
       const sendFrames = Effect.forEach(frames, (frame) => relayConnection.send(frame))
       fork(Effect.match(sendFrames, { onSuccess: () => done(), onFailure: done }))
     }

@@ -1,5 +1,5 @@
 import type { ResumeToken } from "@distri/core"
-import { serviceFor } from "@distri/core/database/protocol/WatchService"
+import { Watch } from "@distri/core/database/protocol/WatchService"
 import { assert } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
@@ -46,7 +46,7 @@ const assertForked = Effect.fnUntraced(function* (url: string, kept: Added, lost
   // This node has no changes in its buffer.
   const node = yield* startNode({ url })
   assert.strictEqual(yield* resume(node, lost.token), "ResumeInvalid")
-  const poll = node.client.call(serviceFor({}), {
+  const poll = node.client.call(Watch, {
     collection: "notes",
     after: { version: lost.rev }
   })

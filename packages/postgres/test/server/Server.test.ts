@@ -1,7 +1,6 @@
-import { Database, Unavailable } from "@distri/core"
+import { Unavailable } from "@distri/core"
 import { assert, describe } from "@effect/vitest"
 import * as Cause from "effect/Cause"
-import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
@@ -49,18 +48,6 @@ const startLease = (server: Server.Server, node: string) =>
   })
 
 const as = (url: string, login: string) => url.replace("distri@", `${login}@`)
-
-long(test)(
-  "[WR10] a node that starts while the leader is lost waits to meet the others",
-  function* ({ postgres, schema, url }) {
-    yield* startNode({ url, schema }, { language: 3 })
-    const lost = `node = 'lost', address = '127.0.0.1:0', until = clock_timestamp() + interval '2 s'`
-    yield* postgres.sql(`update ${schema}.leader set ${lost}`)
-    const { host } = Context.get((yield* startNode({ url, schema })).context, Database)
-    const outdated = yield* Effect.retry(host!.enableLanguage(4), { times: 1 })
-    assert.include(outdated.join(), "language: 3")
-  }
-)
 
 long(test)(
   "[WR10] a leader that restarts within its lease begins a new term",
@@ -233,14 +220,11 @@ test("[PG14] the timeout and the isolation level of the role do not apply", func
 })
 
 test("[PG19] refuses the options of a node that could have no effect", function* ({ url }) {
-  for (const [options, issue] of [
-    [{ language: 2 }, "language is 2, but a cloud on PostgreSQL begins with 3"],
-    [{ databaseLimits: { maxResultBytes: 1e6 } }, "maxResultBytes limits results in memory"]
-  ] as const)
-    assert.include(
-      Cause.pretty(yield* Effect.flip(Effect.sandbox(startNode({ url }, options)))),
-      issue
-    )
+  const starting = startNode({ url }, { databaseLimits: { maxResultBytes: 1e6 } })
+  assert.include(
+    Cause.pretty(yield* Effect.flip(Effect.sandbox(starting))),
+    "maxResultBytes limits results in memory"
+  )
 })
 
 // These wait for timeouts of a few seconds.

@@ -116,9 +116,8 @@ const drawInput = Effect.gen(function* (): Effect.fn.Return<Input> {
   return { kind: "transfer", from: yield* upTo(3), to: yield* upTo(3), amount: yield* upTo(90) }
 })
 
-/** The cloud cannot enable language 2 while a member that never reported is down. */
-const isRefused = (error: { readonly _tag: string; readonly path?: string }) =>
-  Outcomes.isRefused(error) || error._tag === "TransactionTimedOut" || error.path === "language"
+const isRefused = (error: { readonly _tag: string }) =>
+  Outcomes.isRefused(error) || error._tag === "TransactionTimedOut"
 
 const program = ({ call, nodes, untilEnd }: Sim.Client<Input, Numbers>) =>
   Effect.gen(function* () {

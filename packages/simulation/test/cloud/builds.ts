@@ -1,6 +1,6 @@
 /**
  * A workload of builds: a unique index, with or without a new `expires`, under writes. Some
- * meet a duplicate. Until the cloud has language 3, each is one command.
+ * meet a duplicate.
  */
 import { Client, Collection } from "@distri/core"
 import * as IndexBuilds from "@distri/core/database/collection/IndexBuilds"
@@ -32,13 +32,9 @@ const changingIds = ["0", "11", "12", "14", "17", "2"] as const
 
 export const drawItemId = Random.choice(changingIds)
 
-/** A language is enabled only once every node has reported its release, which a fault can delay. */
-const isUnreported = (error: { readonly _tag: string }) =>
-  error._tag === "InvalidCommand" && String(error).includes("has not reported its release")
-
 const insist = <A, E extends { readonly _tag: string }, R>(call: Effect.Effect<A, E, R>) =>
   Effect.retry(call, {
-    while: (error) => isExpected(error) || isUnreported(error),
+    while: isExpected,
     schedule: Schedule.spaced("500 millis")
   })
 

@@ -74,12 +74,11 @@ const segmentBytes = 256 * 1024
 /** A node of the run that serves `services`. */
 export const nodeOf =
   <Rpcs extends Service.Any>({ hasDisk = false }: CloudRun, services: RpcGroup.RpcGroup<Rpcs>) =>
-  ({ address, name, others }: Sim.Node, language?: number) =>
+  ({ address, name, others }: Sim.Node) =>
     CloudNode.layer(services, {
       name,
       listen: address,
       seeds: others,
-      language,
       ...(hasDisk && { data: "cloud", log: { segmentBytes } })
     })
 

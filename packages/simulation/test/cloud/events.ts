@@ -139,15 +139,13 @@ export const eventsOptions = (
   acknowledged: Array<string>
 ): Sim.Options<unknown, unknown, Disk> => {
   const relay = makeRelay()
-  const language = seed % 5 === 0 ? 2 : 3
   const consumersOf = { n1: [copy, relay], n2: [copy, relay, last], n3: [copy, last] } as const
   return {
     seed,
     nodes: 3,
     clients: 2,
     duration: "15 seconds",
-    // In language 2, each event takes a round trip.
-    livenessPhase: language === 2 ? "30 seconds" : "12 seconds",
+    livenessPhase: "12 seconds",
     rounds: 13,
     hardware: Sim.disksThatSyncWithin(10),
     node: ({ address, name, others }) =>
@@ -158,8 +156,7 @@ export const eventsOptions = (
             seeds: others,
             collections: [Lists],
             data: "/data",
-            log: { segmentBytes: 64 * 1024 },
-            language
+            log: { segmentBytes: 64 * 1024 }
           })
         ),
         Layer.provide([say, withWallClock(seed)])

@@ -52,7 +52,7 @@ it.effect.each([
     ] as const
     const rulesBrokenBy = (code: Awaited<ReturnType<typeof load>>, seed: number) => {
       const run = { seed, nodes: 3, seconds: 9, livenessPhase: 6_000, clients: 2, faults }
-      const plan = { fromMs: 0, buildsMs: [], isBusy: true, isPinned: false }
+      const plan = { fromMs: 0, buildsMs: [], isBusy: true }
       const alone = { ...code.cloudOptions(run), client: () => Effect.void }
       return Effect.map(Sim.run(code.withLanguage3(alone, run, plan)), ({ violations }) =>
         violations.map((violation) => violation.rule)

@@ -4,8 +4,7 @@
  *
  * Each state that a leader adopts is compared with the one that a follower computes from the same entry (FN61).
  *
- * They begin at a time that the seed draws, so the cloud often enables the language amid faults. In some seeds
- * a node has `language: 2` until it restarts, so mutations run in both languages.
+ * They begin at a time that the seed draws.
  */
 import { Client } from "@distri/core/client/Client"
 import { Database } from "@distri/core/database/node/Database"
@@ -40,7 +39,7 @@ const drawPlan = ({ seconds, seed }: CloudRun) => {
     { length: Math.ceil((1_000 * seconds - firstBuildMs) / buildEveryMs) },
     (_, at) => firstBuildMs + at * buildEveryMs
   )
-  return { fromMs, buildsMs, isPinned: random.chance(0.25), isBusy: random.chance(0.25) }
+  return { fromMs, buildsMs, isBusy: random.chance(0.25) }
 }
 
 const nowMs = Effect.map(Clock.monotonicTimeNanos, (nanos) => Number(nanos) / 1e6)
@@ -52,7 +51,7 @@ export const withLanguage3 = <Input, Output>(
   run: CloudRun,
   overrides?: Partial<ReturnType<typeof drawPlan>>
 ): Options<Input, Output> => {
-  const { buildsMs, fromMs, isBusy, isPinned } = { ...drawPlan(run), ...overrides }
+  const { buildsMs, fromMs, isBusy } = { ...drawPlan(run), ...overrides }
   const results = new Map<string, Mutations.Results>()
   const differences: Array<string> = []
   const comparing = Layer.succeed(OnAdopted, (...adoption) => {
@@ -86,10 +85,7 @@ export const withLanguage3 = <Input, Output>(
     )
   return {
     ...options,
-    node: (one) => {
-      const language = isPinned && one.name === "n1" && one.life === 1 ? 2 : undefined
-      return Layer.provide(node(one, language), [Mutations.handlers, comparing])
-    },
+    node: (one) => Layer.provide(node(one), [Mutations.handlers, comparing]),
     client: (client) =>
       client.number < callers
         ? Effect.all([options.client(client), program(client)], { concurrency: 2 })

@@ -5,13 +5,15 @@
  * that can express it, and a version may be used only after `SetLanguage` has enabled it.
  *
  * To add an operation, field, operator or kind of index, implement it and list it in a new row of the table.
- * `latest`, the services that carry the new version, and the nodes' reports follow from the rows. On release,
- * pin the row in `Language.test.ts`.
+ * `latest` and the nodes' reports follow from the rows. On release, pin the row in `Language.test.ts`.
  *
  * **Gotchas**
  *
  * The table knows only names. A new meaning, limit or type of value for an existing name needs a new name, or
  * a test of its own in `newFeatureOf`.
+ *
+ * A node drops the fields of a request that it does not know. So a new field of a client's write also needs a
+ * new service.
  */
 import { needsLongLists } from "../filter/Filter.ts"
 import { isObject } from "../value/Compare.ts"
@@ -21,6 +23,13 @@ import { depthMax } from "./Limits.ts"
 
 /** The highest version that this release supports. @category configuration */
 export const latest: number = rows.length
+
+/**
+ * The version that every cloud enables before its first write. The earlier ones only replay stored entries.
+ *
+ * @category configuration
+ */
+export const floor = 5
 
 /**
  * The lowest version that can express the operation. Ignores names that no version has: validation and
@@ -67,8 +76,8 @@ export const newFieldOf = (operation: Operation, language = 1): string | undefin
   findInOperation(operation, language, "fields")
 
 /**
- * Removes `constraints` and `previewed`, by which a typed collection enforces its schema. A typed write that
- * needs version 2 only for them is sent without them while older nodes run.
+ * Removes `constraints` and `previewed`, by which a typed collection enforces its schema. They are no part of a
+ * write's fingerprint.
  *
  * @category combinators
  */

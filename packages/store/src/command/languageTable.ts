@@ -116,7 +116,7 @@ const language3: Row = {
 
 /**
  * Once it is enabled, documents may also share an empty list under a unique index, which has no name: see
- * `apply/emptyLists.ts`. And workflows then run in journals, where an earlier release would not find them.
+ * `apply/uniqueness.ts`.
  */
 const language4: Row = {
   fields: {

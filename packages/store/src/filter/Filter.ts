@@ -11,7 +11,6 @@
  * messages are stored in the results of commands, so they must not change either.
  */
 import {
-  depthMax,
   filterClausesMax,
   filterDepthMax,
   filterListMax,
@@ -97,18 +96,6 @@ export const needsLongLists = (filter: unknown): boolean => {
   const parsed = mayHaveList(filter) ? parse(filter) : undefined
   return parsed?._tag === "Filter" && parsed.hasLongLists
 }
-
-/**
- * Whether an unparsed filter has `$contains` or `$startsWith`, which need language 2. `depth` is only for
- * the recursion.
- *
- * @category predicates
- */
-export const searchesText = (filter: unknown, depth = 0): boolean =>
-  depth < depthMax &&
-  (isObject(filter) || Array.isArray(filter)) &&
-  (textOperators.some((name) => Object.hasOwn(filter, name)) ||
-    Object.values(filter).some((part) => searchesText(part, depth + 1)))
 
 const textOperators = ["$contains", "$startsWith"]
 

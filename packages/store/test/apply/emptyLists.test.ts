@@ -1,10 +1,7 @@
 /** Empty lists under a unique index, before and from language 4. */
 import { assert, it } from "@effect/vitest"
-import * as EmptyLists from "../../src/apply/emptyLists.ts"
-import type { Operation } from "../../src/command/Command.ts"
 import { digest } from "../../src/state/Digest.ts"
 import * as State from "../../src/state/State.ts"
-import * as Work from "../../src/Work.ts"
 import { add, batch, create, Node, type Op, system, update } from "../model/node.ts"
 import { bytesOf, restored } from "../snapshot/states.ts"
 
@@ -12,18 +9,14 @@ const indexOn = (...keys: Array<string>) => ({ name: "u", keys, unique: true })
 const unique = (...keys: Array<string>) => create({ indexes: [indexOn(...keys)] })
 const first = add("x", { p: [] })
 
-/** The tag of the last operation's result, and what a node foresees for it. */
+/** The tag of the last operation's result. */
 const outcomeOf = (language: number, operations: ReadonlyArray<Op>) => {
   const node = new Node({ ...State.empty, language })
   const apply = (op: Op) => node.apply(node.entry(op, system, 2)).result!
   for (const op of operations.slice(0, -1)) assert.strictEqual(apply(op)._tag, "Written")
-  const last = operations.at(-1) as Operation
-  const [use] = EmptyLists.mayUse(node.state, last)
-    ? Work.finish(EmptyLists.useOf(node.state, [last]))
-    : []
-  const result = apply(last)
+  const result = apply(operations.at(-1)!)
   assert.deepStrictEqual(digest(restored(bytesOf(node.state))), digest(node.state))
-  return [result._tag === "BatchRefused" ? result.reason._tag : result._tag, use === "shared"]
+  return result._tag === "BatchRefused" ? result.reason._tag : result._tag
 }
 
 const withList = [unique("p"), first, add("y", { p: [1] })]
@@ -59,9 +52,9 @@ it.each<[string, ...Array<Op>]>([
     batch(create(), first, add("y", { p: [] })),
     { _tag: "AlterCollection", collection: "a", indexes: [indexOn("p")] }
   ]
-])("[ST23] [ST24] a second empty list needs language 4: %s", (_, ...operations) => {
-  assert.deepStrictEqual(outcomeOf(3, operations), ["DuplicateKey", true])
-  assert.deepStrictEqual(outcomeOf(4, operations), ["Written", false])
+])("[ST23] a second empty list needs language 4: %s", (_, ...operations) => {
+  assert.deepStrictEqual(outcomeOf(3, operations), "DuplicateKey")
+  assert.deepStrictEqual(outcomeOf(4, operations), "Written")
 })
 
 it.each<[string, string, ...Array<Op>]>([
@@ -94,7 +87,6 @@ it.each<[string, string, ...Array<Op>]>([
     add("x", { t: 1, p: [] }),
     add("y", { t: 1, p: [] })
   ]
-])("[ST23] [ST24] the language makes no difference for %s", (_, tag, ...operations) => {
-  for (const language of [3, 4])
-    assert.deepStrictEqual(outcomeOf(language, operations), [tag, false])
+])("[ST23] the language makes no difference for %s", (_, tag, ...operations) => {
+  for (const language of [3, 4]) assert.deepStrictEqual(outcomeOf(language, operations), tag)
 })

@@ -48,7 +48,7 @@ export const makeSwitch = Effect.gen(function* () {
   let isUpgrade = hasDocuments && !restartsOften()
   let hasReported = false
   const ask = Effect.gen(function* () {
-    const outdated = yield* host.enableLanguage(journalLanguage)
+    const outdated = yield* Effect.as(host.enableLanguageFloor, [] as Array<string>)
     if (outdated.length === 0 || hasReported) return
     isUpgrade = true
     hasReported = true

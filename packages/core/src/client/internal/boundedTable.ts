@@ -160,7 +160,7 @@ const define = Effect.fnUntraced(function* (
   yield* execute({ _tag: "CreateCollection", ...layout, ...named(defaults) }).pipe(
     Effect.catchTag("CollectionExists", () => Effect.void)
   )
-  const described = (yield* documents.describe!(collection)) ?? named(defaults)
+  const described = yield* documents.describe(collection)
   const stored = Options.withDefaults(
     defaults,
     Struct.pick(described, ["bytesMax", "documentsMax"])

@@ -47,11 +47,11 @@ export const makeOnUse = Effect.fnUntraced(function* (
   const checks = new Map<string, { dueNanos: bigint; logged: ReadonlyArray<string> }>()
 
   const find = Effect.fnUntraced(function* (declared: Declared) {
-    const compare = Effect.map(describe!(declared.collection), (stored) =>
+    const compare = Effect.map(describe(declared.collection), (stored) =>
       stored === undefined || isInterim(stored, declared) ? [] : missingIn(stored, declared)
     )
     if ((yield* compare).length === 0) return []
-    const build = (yield* builds!())?.find(({ collection }) => collection === declared.collection)
+    const build = (yield* builds()).find(({ collection }) => collection === declared.collection)
     // The build may have ended since the first comparison.
     return build !== undefined && build.failure === undefined ? [] : yield* compare
   })

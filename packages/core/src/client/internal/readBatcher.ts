@@ -2,7 +2,7 @@
  * Batches the reads by id that start in one event loop tick, because a request costs much more than a lookup.
  *
  * Each read gets its own result. A single read is sent as a plain `GetDocument`. If a batch fails with one of
- * `fallbackErrors`, for example because earlier releases lack `GetDocuments`, its reads are resent singly.
+ * `fallbackErrors`, its reads are resent singly.
  */
 import * as Context from "effect/Context"
 import * as Duration from "effect/Duration"
@@ -23,8 +23,6 @@ import { BatchScheduler, cancel, isAwaited, type Operation } from "./batchSchedu
 
 /** The most reads per request. A node looks up this many documents in less than a millisecond. */
 const batchMax = 64
-/** If no node offers `GetDocuments`, batching is turned off for this long. */
-const batchingPauseMs = 60_000
 
 type Failure = ReadError | CallError
 type ReadExit = Exit.Exit<Option.Option<Found>, Failure>
@@ -75,7 +73,6 @@ class ReadBatcher {
   readonly #openBatches = new Map<string, Batch>()
   readonly #hasPending = () => this.#pending.length > 0
   readonly #scheduler = new BatchScheduler(() => this.#flush(), this.#hasPending)
-  #batchingResumesAtMs = -Infinity
 
   constructor(call: Call, nowMs: () => number) {
     this.#call = call
@@ -124,8 +121,7 @@ class ReadBatcher {
   /** Sends a subset of a batch's reads, skipping the cancelled ones. */
   #send(batch: Batch, subset: ReadonlyArray<Read>): void {
     const reads = subset.filter(isAwaited)
-    if (reads.length > 1 && this.#nowMs() >= this.#batchingResumesAtMs)
-      this.#startRequest(batch, reads)
+    if (reads.length > 1) this.#startRequest(batch, reads)
     else this.#sendOneByOne(batch, reads)
   }
 
@@ -172,8 +168,6 @@ class ReadBatcher {
     const error = Option.getOrUndefined(Exit.findErrorOption(exit))
     const canFallBack = reads.length > 1 && error !== undefined && fallbackErrors.has(error._tag)
     if (canFallBack) {
-      if (error._tag === "ServiceNotFound")
-        this.#batchingResumesAtMs = this.#nowMs() + batchingPauseMs
       this.#sendOneByOne(batch, reads.filter(isAwaited))
     } else {
       for (const read of reads) read.onResult?.(Exit.failCause(exit.cause))
@@ -185,13 +179,7 @@ const noOptions: ReadOptions = {}
 const defaultTimeout = Duration.seconds(10)
 
 /** Errors of a batch after which its reads may still succeed one by one. */
-const fallbackErrors: ReadonlySet<string> = new Set([
-  "ServiceNotFound",
-  "VersionMismatch",
-  "NotReady",
-  "Draining",
-  "UnknownOutcome"
-])
+const fallbackErrors: ReadonlySet<string> = new Set(["NotReady", "Draining", "UnknownOutcome"])
 
 /** The consistency options in wire format: `maxLag` in milliseconds, and undefined fields omitted. */
 export const encodeConsistency = ({ consistency, maxLag }: ReadOptions) => ({

@@ -1,10 +1,9 @@
 /** The reads of `Documents` for clients: each is a call of a database service on some node. */
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
-import { isNewRead } from "@distri/store/command/Language"
 import { pageMax } from "@distri/store/command/Limits"
 import { FilterError, InvalidQuery } from "@distri/store/command/Refusal"
-import { parse as parseFilter, searchesText } from "@distri/store/filter/Filter"
+import { parse as parseFilter } from "@distri/store/filter/Filter"
 import { checkSkipAndLimit } from "@distri/store/query/invalidQuery"
 import { CursorExpired, type ReadError } from "../../database/protocol/DatabaseError.ts"
 import type { Documents, Queries, ReadOptions } from "../../database/protocol/Documents.ts"
@@ -12,27 +11,9 @@ import {
   CountDocuments,
   DescribeCollection,
   ExplainQuery,
-  ListBuilds,
-  ReadCollection
+  ListBuilds
 } from "../../database/protocol/DocumentServices.ts"
-import {
-  Aggregate,
-  Aggregate2,
-  Aggregate3,
-  Aggregate4,
-  Distinct,
-  Distinct2,
-  Distinct3,
-  Distinct4,
-  Explain,
-  Explain2,
-  Explain3,
-  Explain4,
-  Find,
-  Find2,
-  Find3,
-  Find4
-} from "../../database/protocol/QueryServices.ts"
+import { Aggregate, Distinct, Find } from "../../database/protocol/QueryServices.ts"
 import { pickDefined } from "../../database/protocol/internal/pickDefined.ts"
 import { millisOf } from "../../millisOf.ts"
 import type * as Service from "../../rpc/Service.ts"
@@ -61,56 +42,36 @@ export type CallDetailed = <S extends Service.Any>(
   options?: CallOptions
 ) => Effect.Effect<DetailedReply<S>, Service.Error<S> | CallError>
 
-const finds = [Find2, Find2, Find3, Find4] as const
-const aggregates = [Aggregate, Aggregate2, Aggregate3, Aggregate4] as const
-const distincts = [Distinct, Distinct2, Distinct3, Distinct4] as const
-const explains = [Explain, Explain2, Explain3, Explain4] as const
-
 export const make = Effect.fnUntraced(function* (
   call: Call,
   isKnownAddress: (address: string) => Effect.Effect<boolean>
 ) {
   const clock = yield* Clock.Clock
   const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
-  // Reads prefer the services that earlier releases offer too. `skip` and text search need the newer
-  // `Find`, `Aggregate` and `Explain`, `total` and long lists their second names, `$search` their third, and
-  // `$near` their fourth (QA10).
-  const documents: Omit<Documents<CallError> & Queries<CallError>, "execute" | "watch" | "live"> = {
+  const documents: Omit<Documents<CallError>, "execute" | "watch" | "live"> = {
     read: makeRead(call, isKnownAddress, nowMs),
     get: ReadBatcher.make(call, nowMs),
     ...makeAggregations(call),
     count: (collection, filter, { timeout, ...readOptions } = {}) => {
       const consistency = ReadBatcher.encodeConsistency(readOptions)
       const payload = { collection, ...consistency, ...pickDefined({ filter }) }
-      return withValidFilter({ filter }, (level) =>
-        level > 0 || searchesText(filter)
-          ? Effect.map(
-              call(
-                aggregates[level],
-                { ...payload, fields: { count: { $count: {} } } },
-                callOptions(timeout)
-              ),
-              ({ groups }) => Number(groups[0]?.["count"] ?? 0)
-            )
-          : call(CountDocuments, payload, callOptions(timeout))
-      )
+      return withValidFilter(payload, () => call(CountDocuments, payload, callOptions(timeout)))
     },
     describe: (collection, { timeout } = {}) =>
-      call(DescribeCollection, { collection }, callOptions(timeout)).pipe(
-        // Nodes of an earlier release do not offer this service.
-        Effect.catchTag("ServiceNotFound", () => Effect.undefined)
+      Effect.map(
+        call(DescribeCollection, { collection }, callOptions(timeout)),
+        (description) => description!
       ),
     builds: ({ timeout, ...readOptions } = {}) =>
-      call(ListBuilds, ReadBatcher.encodeConsistency(readOptions), callOptions(timeout)).pipe(
-        Effect.catchTag("ServiceNotFound", () => Effect.undefined)
+      Effect.map(
+        call(ListBuilds, ReadBatcher.encodeConsistency(readOptions), callOptions(timeout)),
+        (builds) => builds ?? []
       ),
     explain: (given, { timeout, ...readOptions } = {}) => {
       const consistency = ReadBatcher.encodeConsistency(readOptions)
       const query = { ...pickDefined(given), collection: given.collection }
-      return withValidFilter(query, (level) =>
-        level > 0 || searchesText(query.filter)
-          ? call(explains[level], { ...query, ...consistency }, callOptions(timeout))
-          : call(ExplainQuery, { query, ...consistency }, callOptions(timeout))
+      return withValidFilter(query, () =>
+        call(ExplainQuery, { query, ...consistency }, callOptions(timeout))
       )
     }
   }
@@ -120,15 +81,13 @@ export const make = Effect.fnUntraced(function* (
 const makeAggregations = (call: Call): Omit<Queries<CallError>, "live"> => ({
   aggregate: ({ collection, ...rest }, options = {}) => {
     const payload = { collection, ...pickDefined(rest), ...ReadBatcher.encodeConsistency(options) }
-    return withValidFilter(payload, (level) =>
-      call(aggregates[level], payload, callOptions(options.timeout))
-    )
+    return withValidFilter(payload, () => call(Aggregate, payload, callOptions(options.timeout)))
   },
   distinct: (collection, path, filter, { limit, skip, ...options } = {}) => {
     const optional = pickDefined({ filter, limit, skip })
     const payload = { collection, path, ...optional, ...ReadBatcher.encodeConsistency(options) }
-    return withValidFilter(payload, (level) =>
-      call(distincts[level], payload, callOptions(options.timeout))
+    return withValidFilter(payload, () =>
+      call(Distinct, payload, callOptions(options.timeout))
     ).pipe(Effect.map(({ values }) => values))
   }
 })
@@ -174,31 +133,24 @@ const makeRead = (
       ...pickDefined({ cursor, limit: limit && Math.min(limit, pageMax), mode })
     }
     const queryFields = { ...pickDefined(query), collection: query.collection }
-    return withValidFilter(query, (level) =>
-      followingCursor(timeout, (options) => {
-        if (total || level > 0)
-          return call(finds[level], { ...queryFields, ...pageOptions, skip, total }, options)
-        return skip === 0 && !searchesText(query.filter)
-          ? call(ReadCollection, { query: queryFields, ...pageOptions }, options)
-          : call(Find, { ...queryFields, ...pageOptions, skip }, options)
-      })
+    return withValidFilter(query, () =>
+      followingCursor(timeout, (options) =>
+        call(Find, { ...queryFields, ...pageOptions, skip, total }, options)
+      )
     )
   }
 }
 
 /**
  * Rejects an invalid filter before it is sent: encoding might drop the invalid part, such as an `undefined`.
- * `level` selects one of the four names of a service.
  */
 const withValidFilter = <A, E>(
-  query: { readonly filter?: unknown; readonly sort?: unknown },
-  read: (level: 0 | 1 | 2 | 3) => Effect.Effect<A, E>
+  { filter }: { readonly collection: string; readonly filter?: unknown },
+  read: () => Effect.Effect<A, E>
 ): Effect.Effect<A, E | FilterError> => {
-  const { filter } = query
   const parsed = filter === undefined ? undefined : parseFilter(filter)
   if (parsed !== undefined && parsed._tag !== "Filter") return Effect.fail(new FilterError(parsed))
-  if (isNewRead(query, 3)) return read(isNewRead(query, 4) ? 3 : 2)
-  return read(parsed?.hasLongLists ? 1 : 0)
+  return read()
 }
 
 /**

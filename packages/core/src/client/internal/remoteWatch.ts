@@ -25,7 +25,7 @@ import {
 } from "../../database/caller/internal/watchStart.ts"
 import { waitMaxMs, type WatchPoll, type WatchReply } from "../../database/protocol/WatchPoll.ts"
 import { Unavailable } from "../../log/requestErrors.ts"
-import { serviceFor as watchServiceFor } from "../../database/protocol/WatchService.ts"
+import { Watch } from "../../database/protocol/WatchService.ts"
 import * as Address from "../../transport/Address.ts"
 import type { CallError } from "../CallError.ts"
 import type { CallOptions } from "../Client.ts"
@@ -115,7 +115,7 @@ const makeSend = (call: Call, table: Pick<NodeTable["Service"], "nodes">) => {
       const node = addressOf(info.address)
       if (status === "down" || info.state !== "ready" || node === undefined) continue
       const options = { node, timeout: fallbackTimeout } as const
-      const result = yield* Effect.result(call(watchServiceFor(poll), poll, options))
+      const result = yield* Effect.result(call(Watch, poll, options))
       if (result._tag === "Success") return result.success
       if (result.failure._tag === "ResumeExpired")
         failureToReport = withLongerHistory(failureToReport, result.failure)
@@ -132,7 +132,7 @@ const makeSend = (call: Call, table: Pick<NodeTable["Service"], "nodes">) => {
 
   return (poll: WatchPoll, { initialToken }: Watcher, waitMs = 0, options?: CallOptions) =>
     Effect.catchTag(
-      call(watchServiceFor(poll), waitMs === 0 ? poll : { ...poll, waitMs }, options),
+      call(Watch, waitMs === 0 ? poll : { ...poll, waitMs }, options),
       ["ResumeExpired", "Unavailable"],
       (failure) =>
         // An immediate reply of a stale node must not end the search for a current one.

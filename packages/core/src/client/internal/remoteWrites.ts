@@ -1,17 +1,10 @@
-/**
- * Implements a client's writes and transactions as calls of the database services.
- *
- * The log's commands have a version, their language. An operation goes to a service of the lowest language in
- * which it can run (`requiredLanguage`), which older nodes lack. An operation that needs language 2 only for
- * its schema checks (`canDowngrade`) goes to the services of language 1.
- */
+/** Implements a client's writes and transactions as calls of the database services. */
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
 import * as SecureRandom from "effect/crypto/SecureRandom"
 import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
-import * as SubscriptionRef from "effect/SubscriptionRef"
 import type { UserOperation } from "@distri/store/command/Command"
 import * as CommandCodec from "@distri/store/command/CommandCodec"
 import * as Language from "@distri/store/command/Language"
@@ -19,27 +12,16 @@ import type { Written } from "@distri/store/command/Result"
 import { isConflict } from "@distri/store/command/retries"
 import * as Validate from "@distri/store/command/validate"
 import type { WriteError } from "../../database/protocol/DatabaseError.ts"
-import { Execute, ExecuteAll, OpenSession } from "../../database/protocol/DocumentServices.ts"
-import {
-  describeOutdated,
-  languageOfNode,
-  previewServiceFor,
-  Reserve,
-  servicesByLanguage,
-  servicesOf
-} from "../../database/protocol/DatabaseServicesV2.ts"
+import { ExecuteAll, OpenSession } from "../../database/protocol/DocumentServices.ts"
+import { callAnyRelease } from "../../database/protocol/numberedServices.ts"
+import { ExecuteAllV2, ExecuteV2, Preview, Reserve } from "../../database/protocol/WriteServices.ts"
 import type { WriteOptions } from "../../database/protocol/Documents.ts"
-import { requiredLanguage, upgradeNeeded } from "../../database/protocol/internal/language.ts"
 import { refuse } from "../../database/protocol/internal/refusals.ts"
-import {
-  asCommit,
-  type PreviewRequest
-} from "../../database/protocol/internal/transaction/protocol.ts"
+import type { PreviewRequest } from "../../database/protocol/internal/transaction/protocol.ts"
 import * as Transactions from "../../database/caller/internal/transaction/transactions.ts"
 import { withIds } from "../../database/caller/internal/withIds.ts"
 import * as WriteSession from "../../database/caller/internal/writeSession.ts"
 import { millisOf } from "../../millisOf.ts"
-import { NodeTable } from "../../nodes/NodeTable.ts"
 import { CurrentRequest, type Request } from "../../rpc/RequestContext.ts"
 import type { Address } from "../../transport/Address.ts"
 import type { CallError } from "../CallError.ts"
@@ -52,18 +34,10 @@ import * as WriteBatcher from "./writeBatcher.ts"
 type Failure = WriteError | CallError
 
 export const make = Effect.fnUntraced(function* (call: Call, callDetailed: CallDetailed) {
-  const { nodes } = yield* NodeTable
   const execute = yield* makeExecute(call, callDetailed)
 
-  /** Turns `ServiceNotFound` for the service of a language into an error that names the nodes to upgrade. */
-  const orUpgradeNeeded = <A>(operation: UserOperation, request: Effect.Effect<A, Failure>) =>
-    Effect.catchTag(request, "ServiceNotFound", () => {
-      const language = Language.of(operation)
-      const outdated = Array.from(SubscriptionRef.getUnsafe(nodes).values())
-        .filter(({ info, status }) => status !== "down" && languageOfNode(info) < language)
-        .map(({ info }) => describeOutdated(info.node, languageOfNode(info)))
-      return Effect.fail(upgradeNeeded(operation, outdated))
-    })
+  const callPreview = (request: PreviewRequest, options: CallOptions) =>
+    callAnyRelease(Preview, (service) => call(service, request, options))
 
   /**
    * Runs a preview (a dry run) on the leader. A node that lacks the transaction's snapshot reports a
@@ -71,24 +45,18 @@ export const make = Effect.fnUntraced(function* (call: Call, callDetailed: CallD
    * gone, the preview fails with the conflict.
    */
   const preview = (request: PreviewRequest, timeout: Duration.Input) =>
-    Effect.catchTag(
-      call(previewServiceFor(request), request, { timeout }),
-      "InvalidCommand",
-      (error) =>
-        request.snapshot === undefined || !isConflict(error)
-          ? Effect.fail(error)
-          : call(previewServiceFor(request), request, {
-              timeout,
-              node: request.snapshot.home as Address
-            }).pipe(Effect.catchTag(snapshotNodeGoneErrors, () => Effect.fail(error)))
+    Effect.catchTag(callPreview(request, { timeout }), "InvalidCommand", (error) =>
+      request.snapshot === undefined || !isConflict(error)
+        ? Effect.fail(error)
+        : callPreview(request, {
+            timeout,
+            node: request.snapshot.home as Address
+          }).pipe(Effect.catchTag(snapshotNodeGoneErrors, () => Effect.fail(error)))
     )
 
   return yield* Transactions.make<CallError>({
-    execute: (operation, options) =>
-      Language.of(operation) === 1
-        ? execute(operation, options)
-        : orUpgradeNeeded(operation, execute(operation, options)),
-    preview: (request, timeout) => orUpgradeNeeded(asCommit(request), preview(request, timeout)),
+    execute,
+    preview,
     // A reservation is only an advisory lock, so the transaction can run without it.
     reserve: (reservation) => Effect.ignore(call(Reserve, reservation))
   })
@@ -103,10 +71,8 @@ const makeExecute = Effect.fnUntraced(function* (call: Call, callDetailed: CallD
   const hasClaims = (yield* Claimant) !== undefined
   const session = WriteSession.make((timeout) => call(OpenSession, undefined, { timeout }))
   const { batcherFor, cappedTimeoutMs, nowMs, writeInSession } = yield* makeSender(callDetailed)
-  const writeWithoutSession = (operation: UserOperation, options: CallOptions) => {
-    const language = requiredLanguage(operation)
-    return call(language === 1 ? Execute : servicesOf(language).Execute, { operation }, options)
-  }
+  const writeWithoutSession = (operation: UserOperation, options: CallOptions) =>
+    callAnyRelease(ExecuteV2, (service) => call(service, { operation }, options))
 
   /**
    * Queues the write at once. Falls back to `slowPath` if the session cannot issue a ticket without waiting,
@@ -171,9 +137,8 @@ const makeExecute = Effect.fnUntraced(function* (call: Call, callDetailed: CallD
 
   return (operation: UserOperation, options: WriteOptions = {}) => {
     const { idempotencyKey, timeout = defaultTimeoutMs } = options
-    // Only `slowPath` waits for a claim, and resends an operation in language 1 after an outdated node has refused it.
-    if (hasClaims || idempotencyKey !== undefined || canDowngrade(operation))
-      return slowPath(operation, options)
+    // Only `slowPath` waits for a claim.
+    if (hasClaims || idempotencyKey !== undefined) return slowPath(operation, options)
     const addIds = withIds(random, operation)
     // If `withIds` has finished synchronously, skip the `flatMap`.
     return Exit.isExit(addIds) && Exit.isSuccess(addIds)
@@ -186,11 +151,9 @@ const makeExecute = Effect.fnUntraced(function* (call: Call, callDetailed: CallD
 const makeSender = Effect.fnUntraced(function* (callDetailed: CallDetailed) {
   const clock = yield* Clock.Clock
   const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
-  const batchers = yield* Effect.forEach(
-    [ExecuteAll, ...servicesByLanguage.map((services) => services.ExecuteAll)],
-    (service) => WriteBatcher.make(callDetailed, service)
-  )
-  const batcherFor = (operation: UserOperation) => batchers[requiredLanguage(operation) - 1]!
+  const plain = yield* WriteBatcher.make(callDetailed, ExecuteAll)
+  const returning = yield* WriteBatcher.make(callDetailed, ExecuteAllV2)
+  const batcherFor = (operation: UserOperation) => (returnsData(operation) ? returning : plain)
 
   /** `timeout`, capped by the deadline of the request that the current fiber is handling. */
   const cappedTimeoutMs = (timeout: Duration.Input, { deadlineMs }: Request) =>
@@ -209,23 +172,15 @@ const makeSender = Effect.fnUntraced(function* (callDetailed: CallDetailed) {
         encode(operation, ticket),
         cappedTimeoutMs(timeout, request)
       )
-    ).pipe(
-      Effect.catch((error) =>
-        isUnknownLanguage(error) && canDowngrade(operation)
-          ? writeInSession(Language.withoutSchemaChecks(operation), ticket, timeout)
-          : Effect.fail(error)
-      )
     )
   return { batcherFor, cappedTimeoutMs, nowMs, writeInSession }
 })
 
-/** Whether the operation can be downgraded from language 2 to 1, by dropping its schema checks. */
-const canDowngrade = (operation: UserOperation) =>
-  Language.of(operation) > 1 && requiredLanguage(operation) === 1
-
-/** How a node of an earlier release refuses a command of language 2. */
-const isUnknownLanguage = (error: Failure) =>
-  error._tag === "InvalidCommand" && error.issue.startsWith("it needs language 2")
+/** Whether the result may have documents or a cursor. */
+const returnsData = (operation: UserOperation): boolean =>
+  operation._tag === "Batch"
+    ? operation.operations.some(returnsData)
+    : operation._tag === "UpdateDocuments" || "returning" in operation
 
 /** The command as the log will hold it. */
 const encode = (operation: UserOperation, { ack, seq, session }: WriteSession.Ticket) =>

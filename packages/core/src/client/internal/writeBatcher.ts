@@ -12,7 +12,7 @@ import * as Scheduler from "effect/Scheduler"
 import type { Written } from "@distri/store/command/Result"
 import type { WriteError } from "../../database/protocol/DatabaseError.ts"
 import { ExecuteAll } from "../../database/protocol/DocumentServices.ts"
-import type { ExecuteAllV2 } from "../../database/protocol/DatabaseServicesV2.ts"
+import type { ExecuteAllV2 } from "../../database/protocol/WriteServices.ts"
 import { DeadlineExceeded } from "../../rpc/RpcError.ts"
 import { type CallError, CloudUnreachable, UnknownOutcome } from "../CallError.ts"
 import { type Claim, Claimant } from "../Interceptor.ts"
@@ -28,8 +28,8 @@ import {
 } from "./batchScheduler.ts"
 
 /**
- * The most writes per request. A larger burst is split into several requests. From language 2 on, a request
- * takes fewer writes, because their results may contain documents.
+ * The most writes per request. A larger burst is split into several requests. A request takes fewer
+ * writes if their results may contain documents.
  */
 const batchMaxOf = ({ _tag }: BatchService) => (_tag === ExecuteAll._tag ? 128 : 32)
 /**
@@ -174,7 +174,7 @@ class WriteQueue {
   }
 }
 
-/** The service name in the errors that this file creates, for all versions of the service. */
+/** The service name in the errors that this file creates, for both services. */
 const service = ExecuteAll._tag
 
 /** Splits writes into batches by count, size, timeout and claim, keeping their order. */

@@ -11,8 +11,7 @@ export const isWorthWaiting = (
   views: Iterable<Pick<NodeView, "info">>,
   isConnected: (node: NodeId) => boolean
 ): boolean => {
-  // A node that lacks one of Distri's own services is of an earlier release. The client then falls back to
-  // an older service, or names the nodes to upgrade.
+  // A node offers some of Distri's own services only if its program has the feature, and callers ask to find out.
   if (service.startsWith("distri/")) return false
   const present = new Set<string>()
   const absent = new Set<string>()

@@ -9,7 +9,7 @@
  *   ( ....... ]( ..... ]( limit rows )  next
  * ```
  *
- * If a pin is not understood, as by a node of 0.1.0, the list is a *chain* for a while: each page follows the `next`
+ * If a page fails, or its query drops the pin, the list is a *chain* for a while: each page follows the `next`
  * of the one before. That is as correct, but a new row costs a round trip for each page below it.
  *
  * All answers are of one version (FN7). While they do not fit together, the list stays as it was.

@@ -1,6 +1,6 @@
 /** The services that every node has. */
 import { DatabaseServices } from "../../database/node/DatabaseServices.ts"
-import { languageOfService } from "../../database/node/DatabaseServicesV2.ts"
+import { languageOfService } from "../../database/protocol/numberedServices.ts"
 import { IndexStats } from "../../database/protocol/IndexStats.ts"
 import { MissingIndexes } from "../../database/protocol/MissingIndexes.ts"
 import { LogServices } from "../../log/LogServices.ts"

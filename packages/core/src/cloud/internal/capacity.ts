@@ -19,7 +19,6 @@ import { Load } from "../../rpc/Load.ts"
 import * as Service from "../../rpc/Service.ts"
 import type { NodeId, UpdateInfo } from "../../rpc/UpdateInfo.ts"
 import { coarseSleep } from "../../sharedTimer.ts"
-import { obeysHold } from "../MoveServices.ts"
 import { callNode } from "../NodeCall.ts"
 import { isComputeOnly } from "./computeOnly.ts"
 
@@ -41,9 +40,6 @@ export class ListLimits extends Service.make("distri/ListLimits", {
 }) {}
 
 export const handler = ListLimits.toLayer(() => CloudCapacity.useSync((it) => it?.known() ?? []))
-
-/** Reports omit internal services, but holds came in the same release. An earlier node enforces only its own limits. */
-const offersLimits = obeysHold
 
 export const layer = (self: UpdateInfo, given: Capacity.Configured = {}) =>
   Layer.effect(CloudCapacity, make(self, given))
@@ -79,11 +75,10 @@ const make = Effect.fnUntraced(function* (self: UpdateInfo, given: Capacity.Conf
         (voters.includes(info.node) || (liveness !== "down" && info.state === "ready"))
     )
     const missing = others.flatMap(({ info, status: liveness }) =>
-      liveness !== "down" && offersLimits(info) && !isKnown(info) ? [info.node] : []
+      liveness !== "down" && info.services.length > 0 && !isKnown(info) ? [info.node] : []
     )
-    const leaderInfo = views.get(leader as NodeId)?.info
     if (leader === self.node) yield* Effect.forEach(missing, ask, { concurrency: 8 })
-    else if (missing.length > 0 && leaderInfo && offersLimits(leaderInfo)) yield* ask(leader!)
+    else if (missing.length > 0 && leader !== undefined) yield* ask(leader)
     for (const node of known.keys()) if (!views.has(node as NodeId)) known.delete(node)
     const reported = others.flatMap(({ info }) => known.get(info.node) ?? [])
     const defers = isComputeOnly(views.get(self.node)?.info ?? self) && reported.length > 0

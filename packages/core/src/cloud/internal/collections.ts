@@ -12,7 +12,6 @@ import { createDeclared } from "../../database/node/internal/createDeclared.ts"
 import { handleRemovedFields } from "../../database/node/internal/removedFields.ts"
 import * as WriteHold from "../../database/node/writeHold.ts"
 import type { Documents } from "../../database/protocol/Documents.ts"
-import { isLanguageTooOld } from "../../database/protocol/internal/language.ts"
 import { CurrentStart, describeStep, type Step } from "../../StartProgress.ts"
 import { transportOf } from "../../transport/Transport.ts"
 import { DenyListEntries } from "../AccessServices.ts"
@@ -55,7 +54,7 @@ export const createCollections = Effect.fnUntraced(function* (
 })
 
 const creationStage = (documents: Documents): Effect.Effect<Step> =>
-  Effect.suspend(() => documents.builds?.({ consistency: "local" }) ?? Effect.undefined).pipe(
+  Effect.suspend(() => documents.builds({ consistency: "local" })).pipe(
     Effect.orElseSucceed(() => undefined),
     Effect.map((builds) => {
       const build = builds?.find(({ failure }) => failure === undefined)
@@ -81,7 +80,6 @@ export const ensure = Effect.fnUntraced(function* (
     (collection) =>
       // Also first, because an index may take long to build, while the leader deletes by the old bound.
       Effect.andThen(relax(collection), create(documents, collection)).pipe(
-        Effect.catchIf(isLanguageTooOld, (error) => createLater(documents, collection, error)),
         Effect.catchIf(
           (error) => error._tag === "DuplicateKey" && uniqueOnSupplied(collection).length > 0,
           () => createAfterMigration(documents, host!, collection)
@@ -119,21 +117,6 @@ const create = (documents: Documents, collection: Collection.Any) =>
       while: ({ _tag }) => _tag === "Unavailable" || _tag === "Ambiguous" || _tag === "Overloaded",
       schedule: Schedule.spaced("100 millis")
     })
-  )
-
-/** In a rolling deploy, the last old node may leave after the last new one has started (TX9). */
-const createLater = (documents: Documents, collection: Collection.Any, { message }: Error) =>
-  Effect.logWarning(
-    `"${collection.collection}" is created as declared once it can be: ${message}`
-  ).pipe(
-    Effect.andThen(
-      Effect.retry(create(documents, collection), {
-        while: isLanguageTooOld,
-        schedule: Schedule.spaced("5 seconds")
-      })
-    ),
-    Effect.catch(logFailure(collection)),
-    Effect.forkScoped
   )
 
 /** Outdated documents share a key if they all lack one of its fields. Meanwhile `db` enforces the index (DB70). */

@@ -8,7 +8,8 @@ import * as Effect from "effect/Effect"
 import { memoize } from "effect/Function"
 import * as Schema from "effect/Schema"
 import { DatabaseServices, DescribeCollection } from "../../database/node/DatabaseServices.ts"
-import { languageOfService } from "../../database/node/DatabaseServicesV2.ts"
+import { languageOfService } from "../../database/protocol/numberedServices.ts"
+import * as Language from "@distri/store/command/Language"
 import * as Service from "../../rpc/Service.ts"
 import type { UpdateInfo } from "../../rpc/UpdateInfo.ts"
 import type { CloudNodeOptions } from "../CloudNode.ts"
@@ -21,8 +22,7 @@ import type { NodePart } from "../NodePart.ts"
 export type Options = Pick<CloudNodeOptions, "collections" | "database" | "voter">
 
 /**
- * Returns the names of the node's `collections`. By offering it, a node also reports that it never votes: older
- * nodes would drop a new field from the reports that they forward.
+ * Returns the names of the node's `collections`. By offering it, a node also reports that it never votes.
  */
 export class ComputeOnly extends Service.make("distri/ComputeOnly", {
   // Reports omit a service whose callers are "nodes".
@@ -58,6 +58,6 @@ export const unreportedServices = (options: Options): ReadonlySet<string> => {
   return new Set([...edits, GateService._tag, ...ofDatabase.filter((name) => !showsRelease(name))])
 }
 
-/** Other nodes tell this node's release and language by these. */
+/** Other nodes tell its language by these. A node of 0.6.0 takes one without `DescribeCollection` for 0.0.0. */
 const showsRelease = (service: string) =>
-  service === DescribeCollection._tag || languageOfService(service) > 1
+  service === DescribeCollection._tag || languageOfService(service) >= Language.floor

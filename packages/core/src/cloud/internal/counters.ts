@@ -80,12 +80,10 @@ export const makeAsk = Effect.fnUntraced(function* ({
   // Not in the fiber of the first question, whose caller may give up.
   const fork = yield* FiberSet.makeRuntime()
   const gathering = new Map<string, Batch>()
-  const send = (node: string, body: ReadonlyArray<string>) =>
-    Effect.timeout(call(node, topic, body), answerMs)
   const open = (node: string) => {
     const sending = Effect.andThen(Effect.yieldNow, () => {
       if (gathering.get(node) === batch) gathering.delete(node)
-      return send(node, batch.questions.flat())
+      return Effect.timeout(call(node, topic, batch.questions.flat()), answerMs)
     })
     const batch: Batch = { questions: [], answers: fork(sending) }
     gathering.set(node, batch)
@@ -96,9 +94,6 @@ export const makeAsk = Effect.fnUntraced(function* ({
       const { answers, questions } = gathering.get(node) ?? open(node)
       const at = questions.push(question) - 1
       if (questions.length === questionsMax) gathering.delete(node)
-      return Effect.flatMap(Fiber.join(answers), (all) =>
-        // Release 0.1.0 counts and answers only the first question of a body.
-        at < all.length ? Effect.succeed(all[at]) : Effect.map(send(node, question), ([ms]) => ms)
-      )
+      return Effect.map(Fiber.join(answers), (all) => all[at])
     })
 })

@@ -39,7 +39,6 @@ export const layer = <E>(engine: EngineLayer<E>, self: EngineNode["Service"], op
 
 interface Options {
   readonly voter?: boolean | undefined
-  readonly language?: number | undefined
   readonly databaseLimits?: Pick<DatabaseOptions, "maxResultBytes" | "maxScanned"> | undefined
 }
 
@@ -47,11 +46,9 @@ const refuse = (issue: string) =>
   Effect.die(new Error(`a node cannot run with these options: ${issue}; leave it out`))
 
 /** Stops the start if an option cannot take effect, because the engine keeps the documents (PG19). */
-const refuseUnsupported = Effect.fnUntraced(function* ({ databaseLimits, language = 3 }: Options) {
+const refuseUnsupported = Effect.fnUntraced(function* ({ databaseLimits }: Options) {
   const { documents, info } = (yield* LogEngine).log
   if (documents === undefined) return
-  if (language < 3)
-    return yield* refuse(`language is ${language}, but a cloud on ${info.engine} begins with 3`)
   if (databaseLimits?.maxResultBytes !== undefined)
     return yield* refuse(
       `databaseLimits.maxResultBytes limits results in memory, but ${info.engine} keeps them`

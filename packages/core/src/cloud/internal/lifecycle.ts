@@ -14,6 +14,7 @@ import { Halt } from "../../Halt.ts"
 import { LogMember, noCloudMessage } from "../../log/LogMember.ts"
 import type { Unavailable } from "../../log/ReplicatedLog.ts"
 import { millisOf } from "../../millisOf.ts"
+import { ConnectionPool } from "../../nodes/ConnectionPool.ts"
 import { NameRegistry } from "../../nodes/NameRegistry.ts"
 import { heard, NodeTable } from "../../nodes/NodeTable.ts"
 import { Server } from "../../rpc/Server.ts"
@@ -28,6 +29,7 @@ import * as Announcer from "../Announcer.ts"
 import { drain } from "../Drain.ts"
 import * as NodeReport from "../NodeReport.ts"
 import { catchUp } from "./catchUp.ts"
+import { dieWithAdvice } from "./dieWithAdvice.ts"
 import { createCollections } from "./collections.ts"
 import * as ComputeOnly from "./computeOnly.ts"
 import { registerMetrics } from "./nodeMetrics.ts"
@@ -80,10 +82,12 @@ export const startNode = Effect.fnUntraced(function* (
   const reportRecipients = yield* NodeList.start(node)
   const announceState = yield* Reporting.startReporting(report, reportRecipients)
   yield* report.setState("catchingUp")
-  // Startup aborts on a fatal error, if another process has this node's name, or if this node has a custom
-  // name and another node's release does not support names.
+  // Startup aborts on a fatal error, if another process has this node's name, or if another node is too old.
   const prepared = prepare(node, host, options, awaitDenyList)
-  yield* Effect.raceAllFirst([prepared, halt.stopped, names.conflict, names.unsupported])
+  const tooOld = Effect.flatMap((yield* ConnectionPool).awaitOldRelease, ({ address, error }) =>
+    dieWithAdvice(`this node cannot join the node at ${address}: ${error.message}`)
+  )
+  yield* Effect.raceAllFirst([prepared, halt.stopped, names.conflict, tooOld])
   // A name conflict that appears later halts the node.
   yield* Effect.forkScoped(halt.guard(Effect.orDie(names.conflict)))
   const unreachableSeeds = member.unreachableSeeds()

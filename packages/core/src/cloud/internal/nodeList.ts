@@ -20,7 +20,6 @@ import { callNode } from "../NodeCall.ts"
 import { Halt } from "../../Halt.ts"
 import { LogMember, type LogStatus } from "../../log/LogMember.ts"
 import { fullMeshMax } from "../../log/membership/pure/PollTargets.ts"
-import { DescribeCollection } from "../../database/node/DatabaseServices.ts"
 import * as Service from "../../rpc/Service.ts"
 import * as Sha256 from "../../sha256.ts"
 import { coarseSleep } from "../../sharedTimer.ts"
@@ -92,7 +91,7 @@ export const start = Effect.fnUntraced(function* (ownNode: NodeId) {
   const currentViews = () => SubscriptionRef.getUnsafe(table.nodes)
 
   const mustReportToAll = ({ role }: LogStatus): Effect.Effect<boolean> => {
-    if (role === "leader" || hasNodeOfEarlierRelease(currentViews())) return Effect.succeed(true)
+    if (role === "leader") return Effect.succeed(true)
     if (currentViews().size > fullMeshMax) return Effect.succeed(false)
     // Unlike the node table, the pool's addresses leave out this node.
     return Effect.map(pool.addresses, ({ size }) => size + 1 <= fullMeshMax)
@@ -129,20 +128,6 @@ export const start = Effect.fnUntraced(function* (ownNode: NodeId) {
       : mayBeMember(status)
   })
 })
-
-/** A node of a release without `ListNodes` expects reports from every node. */
-const hasNodeOfEarlierRelease = memoize((views: Views) =>
-  Array.from(views.values()).some(({ info, status }) => status !== "down" && isEarlierRelease(info))
-)
-
-/**
- * Reports omit internal services such as `ListNodes`, so this checks for `DescribeCollection`, which came in
- * the same release. The initial report of a process lists no services at all, and so does not count.
- */
-const isEarlierRelease = memoize(
-  ({ services }: UpdateInfo) =>
-    services.length > 0 && !services.some(({ name }) => name === DescribeCollection._tag)
-)
 
 /** Returns a function that fetches the node list from the leader and updates the node table. */
 const makeFetchNodeList = (

@@ -9,12 +9,9 @@ import * as FiberSet from "effect/FiberSet"
 import * as Layer from "effect/Layer"
 import * as Schedule from "effect/Schedule"
 import * as SubscriptionRef from "effect/SubscriptionRef"
-import {
-  describeOutdated,
-  languageOfNode,
-  Reserve
-} from "../../database/node/DatabaseServicesV2.ts"
-import { OtherNodes, type OutdatedNode } from "../../database/node/internal/otherNodes.ts"
+import { languageOfNode } from "../../database/protocol/numberedServices.ts"
+import { Reserve } from "../../database/protocol/WriteServices.ts"
+import { OtherNodes } from "../../database/node/internal/otherNodes.ts"
 import type { Reservation } from "../../database/protocol/internal/transaction/protocol.ts"
 import { LogMember } from "../../log/LogMember.ts"
 import { ConnectionPool } from "../../nodes/ConnectionPool.ts"
@@ -57,7 +54,6 @@ export const layer = (self: NodeId, ownLanguage: number, hasEngine: boolean) =>
             remaining.every(({ view }) => view?.status === "up" && !hasListedServices(view))
         })
 
-      const own = { language: ownLanguage, reason: describeOutdated(self, ownLanguage) }
       const outdatedFor = (language: number) =>
         Effect.repeat(nodesWithout(language), {
           schedule: Schedule.spaced("50 millis"),
@@ -66,8 +62,8 @@ export const layer = (self: NodeId, ownLanguage: number, hasEngine: boolean) =>
           Effect.andThen(awaitServiceLists(language)),
           Effect.andThen(nodesWithout(language)),
           Effect.map((others) => [
-            ...(ownLanguage < language ? [own] : []),
-            ...others.map(({ node, view }) => toOutdated(node, view))
+            ...(ownLanguage < language ? [describeOutdated(self, ownLanguage)] : []),
+            ...others.map(({ node, view }) => reasonOf(node, view))
           ])
         )
 
@@ -127,14 +123,15 @@ export const makeIsUnsure = Effect.fnUntraced(function* (self: NodeId) {
 })
 
 const languageOf = (view: NodeView | undefined) =>
-  view === undefined ? 1 : languageOfNode(view.info)
+  view === undefined ? 0 : languageOfNode(view.info)
 
-const toOutdated = (node: string, view: NodeView | undefined): OutdatedNode => ({
-  language: languageOf(view),
-  reason: hasListedServices(view)
+const describeOutdated = (node: string, language: number) =>
+  `${node} runs an earlier release or has \`language: ${language}\``
+
+const reasonOf = (node: string, view: NodeView | undefined) =>
+  hasListedServices(view)
     ? describeOutdated(node, languageOf(view))
     : `${node} has not reported its release (is it running?)`
-})
 
 export const isRunning = ({ info, status }: NodeView) =>
   status !== "down" && info.state !== "draining" && info.state !== "stopped"

@@ -95,7 +95,7 @@ const make = Effect.fnUntraced(function* (self: NodeId) {
   const { nodes } = yield* NodeTable
   const { call } = yield* RaftTransport
 
-  /** A node of an earlier release is not asked: it would count a refusal in its stats. */
+  /** A node that has just started lists no services yet. */
   const mayAnswer = (node: string) => {
     const services = SubscriptionRef.getUnsafe(nodes).get(node as NodeId)?.info.services ?? []
     return node !== self && services.some(({ name }) => name === ReplicaStats._tag)

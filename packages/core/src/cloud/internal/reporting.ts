@@ -85,8 +85,6 @@ export const startReporting = Effect.fnUntraced(function* (
     const report = lastReport
     if (report === undefined || nowMs() - report.broadcastAtMs >= resendAfterMs) return false
     const { info, sentTo } = report
-    // Nodes with protocol version 1 have no heartbeat frame, and need full reports.
-    for (const { protocol } of pool.connected().values()) if (protocol === 1) return false
     if (!(yield* source.isCurrent(info))) return false
     // This node is in its own table, so record the heartbeat there too.
     const statusUpdate = heard(table, info.node)

@@ -111,7 +111,13 @@ const CheckedOptions = Schema.Struct({
   data: Schema.optional(Schema.NonEmptyString),
   name: Schema.optional(Schema.NullOr(NodeName)),
   language: Schema.optional(
-    Schema.Literals(Array.from({ length: Language.latest }, (_, at) => at + 1))
+    Schema.Int.check(
+      Schema.makeFilter(
+        (language) =>
+          (language >= Language.floor && language <= Language.latest) ||
+          `this release writes language ${Language.floor}, and cannot be pinned to ${language}; remove the option`
+      )
+    )
   ),
   databaseLimits: Schema.optional(
     Schema.Struct({

@@ -6,7 +6,6 @@ import * as Option from "effect/Option"
 import * as Random from "effect/Random"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
-import { hasEmptyList } from "@distri/store/apply/emptyLists"
 import { batchMax, documentMaxBytes, pageMax } from "@distri/store/command/Limits"
 import { BatchRefused, CollectionFull, DuplicateKey } from "@distri/store/command/Refusal"
 import * as Canonical from "@distri/store/value/Canonical"
@@ -58,17 +57,15 @@ export const bulkLoad = Effect.fnUntraced(function* <E, E2, R>(
   const load: Load<E> = { target, collection, onConflict, onProgress, counts }
   const rest: Array<Step> = []
   let description: Description | undefined
-  let watchesLists = onConflict === "replace"
   const writeOrHold = Effect.fnUntraced(function* (batch: ReadonlyArray<Step>) {
-    if (watchesLists && batch.some((step) => hasEmptyList(documentOf(step)))) {
-      watchesLists = false
-      description ??= yield* describeIfOneIsEmpty(load)
-    }
     if (description === undefined) {
       const result = yield* Effect.result(writeInOrder(load, batch))
       if (result._tag === "Success") return
       if (onConflict === "replace" && mayDependOnOrder(result.failure.reason))
-        description = yield* describe(load)
+        description = yield* Effect.mapError(
+          target.describe(collection, { timeout }),
+          failureOf(load)
+        )
       if (description === undefined) return yield* result.failure
     }
     rest.push(...batch)
@@ -118,35 +115,6 @@ const writeInOrder = Effect.fnUntraced(function* <E>(load: Load<E>, batch: Reado
   counts.kept += batch.length - written
   yield* load.onProgress(batch.length)
 })
-
-/** Undefined if the nodes run 0.0.0. */
-const describe = <E>(load: Load<E>): Effect.Effect<Description | undefined, AddAllFailed<E>> =>
-  load.target.describe?.(load.collection, { timeout }).pipe(Effect.mapError(failureOf(load))) ??
-  Effect.undefined
-
-/**
- * The only empty list under a unique index may move to another document. In the order of the input, that could
- * enable language 4 without need (ST24).
- */
-const describeIfOneIsEmpty = Effect.fnUntraced(
-  function* <E>(load: Load<E>) {
-    const description = yield* describe(load)
-    for (const { keys, unique } of description?.indexes ?? []) {
-      if (unique !== true) continue
-      // With null at the other paths, each is a range of the index.
-      const emptyAt = (path: string) =>
-        Object.fromEntries(keys.map((each) => [each, each === path ? [] : null]))
-      for (const filter of keys.map(emptyAt)) {
-        const query = { collection: load.collection, filter }
-        const { found } = yield* load.target.read(query, { limit: 2, timeout })
-        if (found.length === 1) return description
-      }
-    }
-    return undefined
-  },
-  // The writes report what is wrong with the collection.
-  Effect.orElseSucceed(() => undefined)
-)
 
 const writeByPlan = Effect.fnUntraced(function* <E>(
   load: Load<E>,

@@ -1,9 +1,8 @@
 /**
  * Creates an index or alters a collection of any size, and waits until the change is whole.
  *
- * Up to 100,000 documents, a cloud below language 3 does that in one command, which delays all other writes.
- * Otherwise the leader builds in steps, while writes go on. The build is part of the database: it survives a
- * change of leader, a restart, and the end of the program that waits for it.
+ * The leader builds in steps, while writes go on. The build is part of the database: it survives a change of
+ * leader, a restart, and the end of the program that waits for it.
  *
  * `create` and `alter` of a typed collection use this module.
  */
@@ -12,13 +11,12 @@ import * as Effect from "effect/Effect"
 import * as Predicate from "effect/Predicate"
 import * as Schedule from "effect/Schedule"
 import type { AlterCollection, CreateIndex } from "@distri/store/command/Command"
-import { InvalidCommand, LimitReached } from "@distri/store/command/Refusal"
+import { InvalidCommand } from "@distri/store/command/Refusal"
 import type { Written } from "@distri/store/command/Result"
 import { isSameDefinition, isSameIndex } from "@distri/store/state/definitions"
 import * as Options from "../../Options.ts"
 import type { WriteError } from "../protocol/DatabaseError.ts"
 import type { BuildStatus, Description, Documents } from "../protocol/Documents.ts"
-import { isLanguageTooOld } from "../protocol/internal/language.ts"
 import { pickDefined } from "../protocol/internal/pickDefined.ts"
 
 /** @category models */
@@ -46,21 +44,10 @@ export const run = Effect.fnUntraced(function* <E>(
   options: RunOptions = {}
 ): Effect.fn.Return<Written, WriteError | E> {
   checkOptions(options)
-  const { builds, execute } = documents
-  if (builds === undefined) return yield* execute(operation)
-  const inBackground = Effect.gen(function* () {
-    const begun = yield* execute({ ...operation, background: true })
-    if (begun.matched > 0)
-      yield* awaitEnd(documents, operation, options.onProgress ?? (yield* logProgress))
-    return { ...begun, matched: 0 }
-  })
-  if (operation.background === true || (yield* builds()) !== undefined) return yield* inBackground
-  // What one command can do must not enable language 3, which prevents a rollback (WR14).
-  return yield* Effect.catchIf(execute(operation), isTooLarge, (limit) =>
-    Effect.mapError(inBackground, (error) =>
-      isLanguageTooOld(error) ? withCure(limit, error as InvalidCommand) : error
-    )
-  )
+  const begun = yield* documents.execute({ ...operation, background: true })
+  if (begun.matched > 0)
+    yield* awaitEnd(documents, operation, options.onProgress ?? (yield* logProgress))
+  return { ...begun, matched: 0 }
 })
 
 /** Says what a build does and how far it is, as in `"users": index "email", 40 % of 900000 documents`. */
@@ -70,16 +57,6 @@ export const format = ({ collection, done, expires, indexes, total }: BuildStatu
   const percent = Math.floor((100 * done) / Math.max(1, total))
   return `"${collection}": ${parts.join(", ")}, ${percent} % of ${total} documents`
 }
-
-/** The limits of `Collections.checkBuildSize`, `Collections.withOptions` and `Indexes.build`. */
-const isTooLarge = (error: unknown): error is LimitReached =>
-  error instanceof LimitReached && /given an index$|is changed$|that is built$/.test(error.what)
-
-/** A new field would change the wire format of the error, so the cure goes into its message. */
-const withCure = ({ max, message, what }: LimitReached, { issue }: InvalidCommand) =>
-  Object.defineProperty(new LimitReached({ what, max }), "message", {
-    value: `${message}, unless the index is built in the background: ${issue}`
-  })
 
 const logEveryMs = 5000
 
@@ -108,8 +85,8 @@ const awaitEnd = Effect.fnUntraced(function* <E>(
   onProgress: (status: BuildStatus) => Effect.Effect<unknown>
 ) {
   const { collection } = operation
-  const poll = Effect.map(throughOutages(builds!()), (all) =>
-    all?.find((each) => each.collection === collection)
+  const poll = Effect.map(throughOutages(builds()), (all) =>
+    all.find((each) => each.collection === collection)
   )
   /** The new indexes, with those of other senders that have extended the build. */
   const built = new Set<string>()
@@ -121,8 +98,8 @@ const awaitEnd = Effect.fnUntraced(function* <E>(
     status = yield* poll
   }
   // Only the definition tells a finished build from one that another command has replaced.
-  const stored = yield* throughOutages(describe!(collection))
-  if (stored !== undefined && isDone(stored, operation, built)) return
+  const stored = yield* throughOutages(describe(collection))
+  if (isDone(stored, operation, built)) return
   return yield* (
     status?.failure ??
     new InvalidCommand({

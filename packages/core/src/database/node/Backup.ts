@@ -16,7 +16,6 @@ import {
   CollectionExists,
   CollectionNotFound,
   DocumentNotFound,
-  InvalidCommand,
   InvalidDocument,
   RevisionMismatch
 } from "@distri/store/command/Refusal"
@@ -304,8 +303,7 @@ export const suspendBound = <E>(
     Effect.catchIf(hasNoBound, () => Effect.succeed(false))
   )
 
-/** Nodes of 0.5.0 reject the write, but no bound stays in force beside them (KP6). */
-const hasNoBound = Schema.is(Schema.Union([CollectionNotFound, DocumentNotFound, InvalidCommand]))
+const hasNoBound = Schema.is(Schema.Union([CollectionNotFound, DocumentNotFound]))
 
 /** Fails if a document to be written has a file that the cloud does not know (BK16). @category combinators */
 export const checkFiles = Effect.fnUntraced(function* <E, E2>(

@@ -148,8 +148,6 @@ export class Database extends Context.Service<
      * timeout.
      */
     readonly executeForRemoteCaller: Documents["execute"]
-    /** @deprecated Use `executeForRemoteCaller`. */
-    readonly executeFromAfar: Documents["execute"]
 
     /** Opens a write session for a remote caller. Idempotent for the same `id`. Default timeout 10 s. */
     readonly openSession: (
@@ -306,7 +304,7 @@ const startParts = Effect.fnUntraced(function* (options: Options) {
   const { check, fullness } = yield* makeMonitor(replica.current, limits, external !== undefined)
   const eachSecond = Effect.all([reads.sweep, sweepSnapshots, check, missingIndexes.check])
   yield* Expiry.run(replica, eachSecond, writes.cascadeGate)
-  yield* BuildSteps.run(replica, limits, reads.run, writes.enableLanguage)
+  yield* BuildSteps.run(replica, limits, writes.enableLanguageFloor)
   const transactions = yield* startTransactions(reads, transactionSnapshots, home)
   const checks = Replica.isOwn(replica) && {
     integrity: yield* startChecks(replica, logSnapshots, dropOldStates)
@@ -388,7 +386,6 @@ const make = Effect.fnUntraced(function* (options: Options) {
     host: yield* makeHost(parts, groupAt, reserve),
     ...transactionHost,
     executeForRemoteCaller: writes.executeForRemoteCaller,
-    executeFromAfar: writes.executeForRemoteCaller,
     executeAll: writes.executeAll,
     openSession: writes.openSession,
     getNow: reads.getNow,
@@ -418,7 +415,7 @@ const backupsOf = (
   return {
     // Without options, the read is linearizable.
     backup: Stream.unwrap(Effect.map(reads.stateFor({}), encode)),
-    // Its released type has no error. `TakeBackup` turns the defect back into one.
+    // Its type has no error. `TakeBackup` turns the defect back into one.
     localBackup: Stream.orDie(Stream.unwrap(Effect.map(replica.state, encode)))
   }
 }

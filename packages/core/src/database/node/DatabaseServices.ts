@@ -7,7 +7,6 @@ import { CollectionNotFound } from "@distri/store/command/Refusal"
 import type { UserOperation } from "@distri/store/command/Command"
 import type { Found } from "@distri/store/command/Result"
 import type { Database } from "./Database.ts"
-import { DatabaseServicesV2 } from "../protocol/DatabaseServicesV2.ts"
 import {
   AddDocument,
   CountDocuments,
@@ -25,26 +24,29 @@ import {
   ReadCollection,
   UpdateDocument
 } from "../protocol/DocumentServices.ts"
-import { makeHandlersV2 } from "./DatabaseServicesV2.ts"
 import { makeHandlers as makeQueryHandlers } from "./QueryServices.ts"
 import { UncopiedDatabase } from "./RawDatabase.ts"
-import { isListed, isSystemCollection } from "./internal/systemCollections.ts"
+import {
+  isListed,
+  isSystemCollection,
+  systemAccessError,
+  systemWriteError
+} from "./internal/systemCollections.ts"
 import { makeWriteHandlers } from "./internal/writeHandlers.ts"
 import type { Principal } from "../../rpc/Access.ts"
 import * as JsonApi from "../protocol/internal/jsonApi.ts"
 import { redirectUnavailable, serveRead } from "./internal/redirect.ts"
 import { CurrentRequest } from "../../rpc/RequestContext.ts"
-import { QueryServices } from "../protocol/QueryServices.ts"
+import { refuse } from "../protocol/internal/refusals.ts"
+import { aliasesOf, numberedNames } from "../protocol/numberedServices.ts"
+import { Aggregate, Distinct, Explain, Find, LiveQuery } from "../protocol/QueryServices.ts"
 import { Watch } from "../protocol/WatchService.ts"
+import { ExecuteAllV2, ExecuteV2, Preview, Reserve } from "../protocol/WriteServices.ts"
 
 export * from "../protocol/DocumentServices.ts"
 export { isWrite } from "../protocol/serviceNames.ts"
 
-/**
- * @category protocols
- * @since 0.1.0
- */
-export class DatabaseServices extends RpcGroup.make(
+const services = [
   CreateCollection,
   DeleteCollection,
   AddDocument,
@@ -60,8 +62,26 @@ export class DatabaseServices extends RpcGroup.make(
   ExplainQuery,
   DescribeCollection,
   ListBuilds,
-  Watch
-).merge(QueryServices, DatabaseServicesV2) {
+  Watch,
+  Find,
+  Explain,
+  Aggregate,
+  Distinct,
+  LiveQuery,
+  ExecuteV2,
+  ExecuteAllV2,
+  Preview,
+  Reserve
+]
+
+/**
+ * @category protocols
+ * @since 0.1.0
+ */
+export class DatabaseServices extends RpcGroup.make(
+  ...services,
+  ...services.flatMap((each) => aliasesOf(each))
+) {
   /** Serves this node's database. */
   static readonly layer = DatabaseServices.toLayer(
     Effect.gen(function* () {
@@ -71,8 +91,7 @@ export class DatabaseServices extends RpcGroup.make(
 
       const executeReturningId = (operation: UserOperation) =>
         Effect.map(execute(operation), ({ id = "", version }) => ({ _id: id, version }))
-      return DatabaseServices.of({
-        ...makeHandlersV2(database),
+      const handlers = DatabaseServices.of({
         ...(yield* makeQueryHandlers(database)),
         CreateCollection: (payload) => execute({ _tag: "CreateCollection", ...payload }),
         DeleteCollection: (payload) => execute({ _tag: "DeleteCollection", ...payload }),
@@ -83,6 +102,16 @@ export class DatabaseServices extends RpcGroup.make(
         OpenSession: openSession,
         ExecuteAll: executeAll,
         Execute: ({ operation }) => execute(operation),
+        "distri/ExecuteAll": executeAll,
+        "distri/Execute": ({ operation }) => execute(operation),
+        "distri/Preview": (request) => {
+          const { read, write } = request
+          const refused = (write && systemWriteError(write)) ?? (read && systemAccessError(read))
+          return refused === undefined
+            ? serveRead(({ timeout }) => database.preview(request, timeout))
+            : refuse(refused)
+        },
+        "distri/Reserve": (reservation) => database.reserve(reservation),
         ReadCollection: ({ query, ...options }) =>
           serveRead(({ timeout }) => documents.read(query, { ...options, timeout })),
         GetDocument: ({ collection, id, ...options }, { client }) => {
@@ -101,14 +130,16 @@ export class DatabaseServices extends RpcGroup.make(
           serveRead(({ timeout }) => documents.count(collection, filter, { ...options, timeout })),
         ExplainQuery: ({ query, ...options }) =>
           serveRead(({ timeout }) => documents.explain(query, { ...options, timeout })),
-        // These two are optional in `Documents`, but `hideSystemCollections` always defines them.
         "distri/DescribeCollection": ({ collection }) =>
-          serveRead((options) => documents.describe!(collection, options)),
+          serveRead((options) => documents.describe(collection, options)),
         "distri/ListBuilds": (options) =>
-          serveRead(({ timeout }) => documents.builds!({ ...options, timeout })),
+          serveRead(({ timeout }) => documents.builds({ ...options, timeout })),
         Watch: (request) =>
           Effect.tapErrorTag(pollWatch(request), "Unavailable", redirectUnavailable)
       })
+      for (const [alias, name] of numberedNames)
+        Object.assign(handlers, { [alias]: handlers[name as keyof typeof handlers] })
+      return handlers
     })
   )
 }
@@ -138,11 +169,10 @@ const hideSystemCollections = (database: Database["Service"]): Database["Service
       get: (name, id, options) => failIfSystem(name) ?? documents.get(name, id, options),
       count: (name, filter, options) =>
         failIfSystem(name) ?? documents.count(name, filter, options),
-      describe: (name, options) =>
-        failIfSystem(name) ?? documents.describe?.(name, options) ?? Effect.undefined,
+      describe: (name, options) => failIfSystem(name) ?? documents.describe(name, options),
       builds: (options) =>
-        Effect.map(documents.builds?.(options) ?? Effect.undefined, (builds) =>
-          builds?.filter(({ collection }) => isListed(collection))
+        Effect.map(documents.builds(options), (builds) =>
+          builds.filter(({ collection }) => isListed(collection))
         ),
       aggregate: (query, options) =>
         failIfSystem(query.collection) ?? documents.aggregate(query, options),
@@ -160,6 +190,3 @@ const hideSystemCollections = (database: Database["Service"]): Database["Service
 
 const failIfSystem = (collection: string): Effect.Effect<never, CollectionNotFound> | undefined =>
   isSystemCollection(collection) ? Effect.fail(new CollectionNotFound({ collection })) : undefined
-
-/** @deprecated Use `maySeeCollections`. */
-export const knowsCollections = maySeeCollections

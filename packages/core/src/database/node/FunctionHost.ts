@@ -98,8 +98,8 @@ export interface FunctionHost {
   /** The changes that a slot's draft may have, and that `current` lacks. */
   readonly uncommittedChanges: () => ReadonlyArray<Change | Dropped>
   readonly commit: (commit: Commit) => Effect.Effect<Written, WriteError>
-  /** Enables the language, or names the nodes that do not support it, each with the reason. Gives up after 5 s. */
-  readonly enableLanguage: (language: number) => Effect.Effect<ReadonlyArray<string>, Unavailable>
+  /** Enables `Language.floor`, unless it is enabled. Gives up after 5 s. */
+  readonly enableLanguageFloor: Effect.Effect<void, Unavailable>
   readonly reserve: TransactionHost["reserve"]
   /** Whether a reservation in this node's queue covers one of the keys. */
   readonly isReserved: (keys: () => ReadonlyArray<string>) => boolean

@@ -18,13 +18,11 @@ import {
   FilterSchema,
   UserOperation
 } from "@distri/store/command/Command"
-import * as Language from "@distri/store/command/Language"
 import { Found, Written } from "@distri/store/command/Result"
 import { Explained, Query } from "@distri/store/query/Query"
 import { LogIndex } from "@distri/store/value/LogIndex"
 import { DescribeError, WriteError } from "./DatabaseError.ts"
 import { BuildStatus, Description } from "./Documents.ts"
-import { checkLanguage, requiredLanguage } from "./internal/language.ts"
 import { writeOptions } from "./internal/writeSchemas.ts"
 import { packed } from "./Packed.ts"
 import * as JsonApi from "./internal/jsonApi.ts"
@@ -44,10 +42,7 @@ const commandsMax = 1024
 const idsMax = 1024
 
 const { _tag: _, ...createFields } = CreateCollectionCommand.fields
-/** Every release that has language 2 reads these fields. It would silently drop later ones. */
-const CreateRequest = Schema.Struct(createFields).check(
-  checkLanguage(2, (fields) => Language.of({ _tag: "CreateCollection", ...fields }))
-)
+const CreateRequest = Schema.Struct(createFields)
 const DocumentRequest = Schema.Struct({ collection: Schema.String, document: FieldsSchema })
 const DeleteRequest = Schema.Struct({
   collection: Schema.String,
@@ -131,18 +126,15 @@ export class OpenSession extends Service.make("OpenSession", {
   success: Schema.String
 }) {}
 
-/** The operations of later languages use the services of `DatabaseServicesV2.ts`. */
-const OperationV1 = UserOperation.check(checkLanguage(1, requiredLanguage))
-
 /**
- * Executes any write of language 1, including a `Batch`. By name: data is the operation.
+ * Executes any write, including a `Batch`. By name: data is the operation. Typed callers use `ExecuteV2`.
  *
  * @category protocols
  * @since 0.1.0
  */
 export class Execute extends Service.make("Execute", {
   ...writeOptions,
-  payload: packed(Schema.Struct({ operation: OperationV1 })),
+  payload: packed(Schema.Struct({ operation: UserOperation })),
   success: Written,
   bytes: { decode: JsonApi.decodeExecute, encode: JsonApi.encodeReply }
 }) {}
@@ -242,7 +234,7 @@ export class DescribeCollection extends Service.make("distri/DescribeCollection"
   bytes: { decode: JsonApi.decodeCollectionName }
 }) {}
 
-/** The running and failed builds of indexes. Undefined before language 3. @category protocols */
+/** The running and failed builds of indexes. Release 0.6.0 may reply with undefined for none. @category protocols */
 export class ListBuilds extends Service.make("distri/ListBuilds", {
   ...readServiceOptions,
   payload: Schema.Struct(consistencyFields),

@@ -261,13 +261,12 @@ export interface Queries<E = never> {
 }
 
 /**
- * `E` is the errors that an implementation adds, such as a client's `CallError`. Nodes and clients have all
- * methods. Some are optional only so that an implementation written for an earlier release still compiles.
+ * `E` is the errors that an implementation adds, such as a client's `CallError`.
  *
  * @category models
  * @since 0.1.0
  */
-export interface Documents<E = never> extends Partial<Queries<E>> {
+export interface Documents<E = never> extends Queries<E> {
   /** Executes a write, and succeeds once the write has taken effect. */
   readonly execute: (
     operation: UserOperation,
@@ -293,16 +292,16 @@ export interface Documents<E = never> extends Partial<Queries<E>> {
   /** Reports the plan of a query and its cost. */
   readonly explain: (query: Query, options?: ReadOptions) => Effect.Effect<Explained, ReadError | E>
 
-  /** Returns a collection's definition, or `undefined` if the nodes run a release without this call. */
-  readonly describe?: (
+  /** Returns a collection's definition. */
+  readonly describe: (
     collection: string,
     options?: Pick<ReadOptions, "timeout">
-  ) => Effect.Effect<Description | undefined, DescribeError | E>
+  ) => Effect.Effect<Description, DescribeError | E>
 
-  /** The running and failed builds, or `undefined` if the cloud has not enabled language 3, and so has none. */
-  readonly builds?: (
+  /** The running and failed builds. */
+  readonly builds: (
     options?: ReadOptions
-  ) => Effect.Effect<ReadonlyArray<BuildStatus> | undefined, DescribeError | E>
+  ) => Effect.Effect<ReadonlyArray<BuildStatus>, DescribeError | E>
 
   /** Streams a collection's changes in log order. Ends only by failing. */
   readonly watch: (spec: WatchSpec) => Stream.Stream<ChangeEvent, WatchError | E>

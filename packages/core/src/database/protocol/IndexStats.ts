@@ -33,7 +33,7 @@ export const BuildSummary = Schema.Struct({
 export type BuildSummary = typeof BuildSummary.Type
 
 /**
- * A caller that may not read the database gets empty lists. Nodes of earlier releases do not offer it.
+ * A caller that may not read the database gets empty lists.
  *
  * @category services
  */

@@ -27,7 +27,7 @@ export type MissingIndex = typeof MissingIndex.Type
 
 /**
  * Lists what a node misses. A client that misses something sends its definition as `declared`. A caller that
- * may not read the database gets an empty list, and is not heard. Nodes of earlier releases do not offer it.
+ * may not read the database gets an empty list, and is not heard.
  *
  * @category services
  */

@@ -2,11 +2,9 @@
  * Tells the services of the database by their names, for code that must not load their schemas: every call of
  * a client asks here. A test compares this table with `DatabaseServices`.
  */
+import { numberedNames } from "./numberedServices.ts"
 
 type Kind = "write" | "transaction" | "read" | "poll"
-
-/** A name in each language from 2 on (`DatabaseServicesV2.ts`). */
-const inLanguages = (name: string) => [name, `${name}/3`, `${name}/4`, `${name}/5`]
 
 const names: Record<Kind, ReadonlyArray<string>> = {
   write: [
@@ -18,10 +16,10 @@ const names: Record<Kind, ReadonlyArray<string>> = {
     "OpenSession",
     "Execute",
     "ExecuteAll",
-    ...inLanguages("distri/Execute"),
-    ...inLanguages("distri/ExecuteAll")
+    "distri/Execute",
+    "distri/ExecuteAll"
   ],
-  transaction: [...inLanguages("distri/Preview"), "distri/Reserve"],
+  transaction: ["distri/Preview", "distri/Reserve"],
   read: [
     "ReadCollection",
     "GetDocument",
@@ -30,26 +28,18 @@ const names: Record<Kind, ReadonlyArray<string>> = {
     "distri/GetDocuments",
     "distri/DescribeCollection",
     "distri/ListBuilds",
-    ...["Find", "Explain", "Aggregate", "Distinct"].flatMap((name) => [
-      `distri/${name}`,
-      `distri/${name}2`,
-      `distri/${name}3`,
-      `distri/${name}4`
-    ])
+    "distri/Find",
+    "distri/Explain",
+    "distri/Aggregate",
+    "distri/Distinct"
   ],
-  poll: [
-    "Watch",
-    "distri/Watch",
-    "distri/Watch2",
-    "distri/Watch3",
-    "distri/Watch4",
-    "distri/LiveQuery"
-  ]
+  poll: ["Watch", "distri/LiveQuery"]
 }
 
 const kinds = new Map(
   Object.entries(names).flatMap(([kind, all]) => all.map((name) => [name, kind as Kind]))
 )
+for (const [alias, name] of numberedNames) kinds.set(alias, kinds.get(name)!)
 
 /** Undefined for a service that is not the database's. A `poll` is a long poll. */
 export const databaseKindOf = (service: string): Kind | undefined => kinds.get(service)

@@ -104,13 +104,7 @@ const begin = Effect.fnUntraced(function* (
   id: string,
   fields: {}
 ) {
-  const { collections, language } = host!.current()
-  // A node of release 0.1.0 would store references without their holds.
-  const outdated = language < 4 ? yield* host!.enableLanguage(4) : []
-  if (outdated.length > 0)
-    return yield* new StorageUnavailable({
-      message: `files need language 4 on every node, but ${outdated.join(", ")}; upgrade these nodes, or remove their option`
-    })
+  const { collections } = host!.current()
   for (const each of [FileRecords, Holds])
     if (Tree.get(collections, each.collection) === undefined) yield* create(documents, each)
   // No upsert, which a full database would accept.

@@ -41,7 +41,7 @@ const concurrency = 16
 /** This document among the holds sorts first. Its `id` is the last hold that was checked, so a new leader goes on. */
 const cursor = { collection: Holds.collection, id: "cursor" }
 
-/** `noted` has log times, the latest first. Release 0.2.0 leaves the field alone. */
+/** `noted` has log times, the latest first. */
 type Cursor = Hold & { readonly noted?: ReadonlyArray<number> }
 
 /** With one leap among them, four notes span at least six hours, and six notes twelve. */

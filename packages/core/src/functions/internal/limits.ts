@@ -3,7 +3,6 @@
  * warns when a handler has used half of one (FN27).
  */
 import * as Store from "@distri/store/command/Limits"
-import { InvalidCommand } from "@distri/store/command/Refusal"
 import { reasonFor } from "../../rpc/refusedValues.ts"
 import { shownToCaller } from "../../rpc/RequestContext.ts"
 import { resultMaxBytes } from "../protocol/LiveService.ts"
@@ -146,10 +145,3 @@ export const withCure = (name: string, error: Error & { readonly _tag: string })
   const met = [changes, updatedBytes].find(({ max }) => max === error.max)
   return met === undefined ? error : errorOf(name, met, error)
 }
-
-/** Not the error of `upgradeNeeded`, at which a call goes to another node: a pinned language is no passing fault. */
-export const needsLanguage4 = (outdated: ReadonlyArray<string>) =>
-  new InvalidCommand({
-    path: "",
-    issue: `a mutation with more than ${Store.batchMax - 1} writes, ${Store.readsMax} reads or 4 MiB of updated documents needs language 4 on every node, but ${outdated.join(", ")}. Until then each document of addAll is a write, and so is each match of a deleteAll other than the largest. Upgrade these nodes, or remove their option. Nothing was written`
-  })

@@ -3,7 +3,7 @@
  *
  * Only the leader has the queue, and asking it before each commit would cost a round trip. With these copies, any
  * node knows which of its commits have to ask. An announcement is a reservation without a lease, under a name of its
- * own, so a node of release 0.5.0 ignores it.
+ * own.
  */
 import { memoize } from "effect/Function"
 import type { FunctionHost } from "../../database/node/FunctionHost.ts"

@@ -10,7 +10,7 @@ import type { Position } from "../../rpc/Position.ts"
 import type { Sent } from "../files/attach.ts"
 import type { Transaction } from "../transaction/Transaction.ts"
 import type { Mutations } from "./mutations.ts"
-import type { CallId, Ending } from "./outcomes.ts"
+import type { CallId } from "./outcomes.ts"
 import { noLosses } from "./pure/Contention.ts"
 
 export interface Call extends Sent {
@@ -58,8 +58,6 @@ export interface Round {
   readonly call: Call
   /** Precedes the mutation in its log entry. */
   readonly fence: ReadonlyArray<Mutation>
-  /** `commit.ts`, or `legacy/rounds.ts` below language 3. Without `tx`, it commits only the outcome. */
-  readonly commit: (round: Round, ending: Ending, tx?: Transaction) => ReplyOrRetry
 }
 
 /** A run of the handler that has ended. */

@@ -25,6 +25,7 @@ import * as Limits from "../internal/limits.ts"
 import * as Outcomes from "./outcomes.ts"
 import * as Contention from "./pure/Contention.ts"
 import { retry } from "./retries.ts"
+import { formOf } from "./secrecy.ts"
 import type { Call, ReplyOrRetry, Round } from "./call.ts"
 
 /** Commits the outcome, with the reads and writes of `tx`. */
@@ -43,25 +44,20 @@ export const commit = (
 }
 
 export const commitDefect = (round: Round, error: unknown): ReplyOrRetry =>
-  round.commit(round, Outcomes.ofDefect(Exit.die(error)))
+  commit(round, Outcomes.ofDefect(Exit.die(error)))
 
 /** Its own, after its fence if it has one (`fence.ts`). */
 export const toMutations = (round: Round, outcome: Outcomes.Outcome, tx?: Recorded) => {
-  const { id, node, service } = round.call
+  const { id, service } = round.call
   const { batch, large } = toCommit(tx)
-  const mutation = Outcomes.toMutation(id, node.formOf(service, id, outcome), batch, outcome)
+  const mutation = Outcomes.toMutation(id, formOf(service, outcome), batch, outcome)
   return [...round.fence, large ? { ...mutation, large } : mutation]
 }
 
-export const propose = (
-  call: Call,
-  tx: Transaction | undefined,
-  operation: Host.Commit["operation"],
-  sender: Host.Commit["sender"] = { _tag: "System" }
-) => {
+const propose = (call: Call, tx: Transaction | undefined, operation: Host.Commit["operation"]) => {
   const committing = call.node.host.commit({
     operation,
-    sender,
+    sender: { _tag: "System" },
     id: call.node.newId(),
     grows: tx !== undefined && grows(tx),
     timeoutMs: timeoutOf(call),
@@ -87,7 +83,7 @@ export const afterFailure = (round: Round, error: WriteError, tx?: Transaction):
   return retry(call, "refused")
 }
 
-export const afterConflict = (round: Round, tx?: Transaction): ReplyOrRetry => {
+const afterConflict = (round: Round, tx?: Transaction): ReplyOrRetry => {
   const { call } = round
   const { id, node, turn } = call
   call.retries.mayCommitLate = true

@@ -11,9 +11,9 @@ import { redirect } from "../../rpc/RequestContext.ts"
 import { type Candidates, storeDefaults } from "../corrections/missingDefaults.ts"
 import * as Limits from "../internal/limits.ts"
 import { noRoom } from "../internal/meter.ts"
-import { addPrerequisites, toSerialCommit, withoutReads } from "../transaction/batch.ts"
+import { createMissingCollections, toSerialCommit, withoutReads } from "../transaction/batch.ts"
 import type { Call, ReplyOrRetry, Round } from "./call.ts"
-import { catchUp, commitDefect, onFault, timeoutOf, toMutations } from "./commit.ts"
+import { catchUp, commit, commitDefect, onFault, timeoutOf, toMutations } from "./commit.ts"
 import type { EndedRun } from "./EndedRun.ts"
 import { decide } from "./pure/EndPolicy.ts"
 import { retry } from "./retries.ts"
@@ -70,7 +70,7 @@ export const endOptimistic = (round: Round, state: State, run: EndedRun): ReplyO
       retries.pageMaxBytes = Math.min(tx.meter.largestPageBytes / 2, Limits.outcome.max * 0.75)
       return retry(call, "page")
     case "AddPrerequisites":
-      return retryAfter(round, addPrerequisites(tx, node.documents))
+      return retryAfter(round, createMissingCollections(tx, node.documents))
     case "ReportOverload":
       return onFault(call, tx.overloaded!)!
     case "Redirect": {
@@ -114,12 +114,12 @@ const commitWrites = (round: Round, run: EndedRun): ReplyOrRetry => {
   const { node, turn } = round.call
   noteOutcome(run)
   const waiting = node.hotKeys.concern(turn) ? node.hotKeys.beforeWrites(turn, run.tx) : Effect.void
-  return Effect.flatMapEager(waiting, () => round.commit(round, run.ending, run.tx))
+  return Effect.flatMapEager(waiting, () => commit(round, run.ending, run.tx))
 }
 
 const commitOutcome = (round: Round, run: EndedRun): ReplyOrRetry => {
   noteOutcome(run)
-  return round.commit(round, run.ending)
+  return commit(round, run.ending)
 }
 
 /** An outcome with pages is no cause for a warning, because it gets shorter pages if it is too large. */

@@ -95,12 +95,6 @@ export const make = Effect.fnUntraced(function* (
         turn.contested = Contention.widen(turn.conflicts, used)
         markHot(changed)
         if (!isAnnounced(turn)) return turn.contested
-        // Release 0.5.0 knows no announcements, but waits for hot keys.
-        const hot = [
-          ...changed,
-          ...changed.map(collectionKeyOf).filter((key) => turn.contested.includes(key))
-        ]
-        host.showToAll({ transaction: marksHot + newId(), keys: Contention.fit(hot), leaseMs: 0 })
         return Contention.fit([...turn.contested, ...writtenKeys(tx)])
       })
   }

@@ -7,7 +7,6 @@ import * as FiberSet from "effect/FiberSet"
 import { monotonicMsOf } from "../../monotonicMs.ts"
 import { Keyring } from "../Keyring.ts"
 import * as HotKeys from "./hotKeys.ts"
-import * as Secrecy from "./secrecy.ts"
 import { CacheMisses } from "./pure/CacheMisses.ts"
 import * as SharedCommits from "./sharedCommits.ts"
 import { RawDatabase } from "../../database/node/RawDatabase.ts"
@@ -27,7 +26,6 @@ export class Mutations extends Context.Service<Mutations>()("@distri/core/functi
     const fork = yield* FiberSet.makeRuntime()
     const sharing = SharedCommits.make({ host, clock, nowMs, newId, hotKeys, fork })
     const keyring = yield* Keyring
-    const formOf = yield* Secrecy.make(host)
     const { documents } = database
     return {
       documents,
@@ -42,8 +40,7 @@ export class Mutations extends Context.Service<Mutations>()("@distri/core/functi
       /** The services whose handler has paused itself in its last run. They would lose their slots again. */
       pausing: new Set<object>(),
       cacheMisses: new CacheMisses(),
-      keyring,
-      formOf
+      keyring
     }
   })
 }) {}

@@ -35,7 +35,7 @@ import * as SlotKey from "../../rpc/SlotKey.ts"
 import { digestOf } from "../../keyDigest.ts"
 import type { Keyring, Secret } from "../Keyring.ts"
 import * as KeyedOutcomes from "./keyedOutcomes.ts"
-import * as ScratchOutcomes from "./legacy/scratchOutcomes.ts"
+import * as ScratchOutcomes from "./scratchOutcomes.ts"
 import * as Limits from "../internal/limits.ts"
 import type { Form } from "./secrecy.ts"
 
@@ -58,11 +58,11 @@ export interface CallId {
   readonly service: string
   readonly keyring: Keyring
   readonly key: string
-  /** It confirms a guess of the payload, so only the form `plain` may store it, or what follows from it. */
+  /** It confirms a guess of the payload, so it is not stored, nor what follows from it. */
   readonly fingerprint: number
   /**
    * A hash of the payload's marks, as white space, or nothing if its schema needs none. It precedes the JSON of the
-   * outcome, because `fingerprint` must be that of release 0.1.0, which has no marks (FN32).
+   * outcome, because `fingerprint` is a stored format without marks (FN32).
    */
   readonly marks: string
   /** Where its outcome is stored: under `key`, or in the slot that a generated key names. */
@@ -71,7 +71,7 @@ export interface CallId {
   mac?: { readonly secret: Secret; readonly text: string }
 }
 
-/** Of the 128 bytes of a key, the rest is for its number in the chain of `legacy/scratchOutcomes.ts`. */
+/** Of the 128 bytes of a key, the rest was for its number in the chain of `scratchOutcomes.ts`. */
 const keyMaxBytes = 120
 
 /** `userId`: the id of the call's user, if it has one. */
@@ -134,8 +134,8 @@ export type Status =
   /** As far as `state` knows. */
   | { readonly _tag: "Open" }
 
-/** Whether mutations have committed below language 3. Their outcomes stay where `legacy/` has put them. */
-export const hasScratch = ({ collections }: State): boolean =>
+/** Whether mutations have committed below language 3. */
+const hasScratch = ({ collections }: State): boolean =>
   Tree.get(collections, ScratchOutcomes.collection) !== undefined
 
 export const statusOf = (state: State, id: CallId): Status => {
@@ -177,21 +177,18 @@ export const recall = (
   })
 }
 
-export const toStored = (id: CallId, form: Form, outcome: Outcome): Outcome =>
-  form === "plain" ? outcome : KeyedOutcomes.write(id, outcome, form === "sealed")
-
 export const toMutation = (
   id: CallId,
   form: Form,
   batch: typeof Batch.Type,
   outcome: Outcome
 ): Mutation => {
-  const { json, kind } = toStored(id, form, outcome)
-  const fingerprint = form === "plain" ? id.place.fingerprint : KeyedOutcomes.fingerprintOf(id)
+  const { json, kind } = KeyedOutcomes.write(id, outcome, form === "sealed")
+  const fingerprint = KeyedOutcomes.fingerprintOf(id)
   return { key: id.place.key, seq: id.place.seq, fingerprint, batch, outcome: `${kind} ${json}` }
 }
 
-/** Its JSON is what the caller may learn, so that a retry gets the same status (GW70). Release 0.1.0 ignores it. */
+/** Its JSON is what the caller may learn, so that a retry gets the same status (GW70). */
 export const ofDefect = (exit: Exit.Exit<unknown, unknown>): Ending => {
   const reason = Exit.isFailure(exit) ? reasonOf(Cause.squash(exit.cause)) : undefined
   return { outcome: { kind: "defect", json: JSON.stringify(reason ?? null) }, exit }

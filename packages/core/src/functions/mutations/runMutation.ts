@@ -14,6 +14,7 @@
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import { dryRun } from "@distri/store/apply/Draft"
+import * as Language from "@distri/store/command/Language"
 import type { State } from "@distri/store/state/State"
 import type { ExternalSlots } from "../../database/node/internal/externalSlots.ts"
 import type { Slot } from "../../database/node/internal/speculation.ts"
@@ -27,13 +28,12 @@ import { DeadlineExceeded, type RpcError } from "../../rpc/RpcError.ts"
 import type * as Service from "../../rpc/Service.ts"
 import type { Options } from "../transaction/Transaction.ts"
 import { type Call, type ReplyOrRetry, RetryState, type Round } from "./call.ts"
-import { commit, commitDefect } from "./commit.ts"
+import { commitDefect, onFault } from "./commit.ts"
 import type { Serve } from "../internal/definition.ts"
 import { endOptimistic, endSerial } from "./endRun.ts"
 import * as Fence from "./fence.ts"
 import { fresh, freshUser } from "../access/fresh.ts"
 import { keyOfRead } from "./hotKeys.ts"
-import * as Legacy from "./legacy/rounds.ts"
 import * as Limits from "../internal/limits.ts"
 import { Mutations } from "./mutations.ts"
 import * as Outcomes from "./outcomes.ts"
@@ -126,7 +126,7 @@ const beginSerial = (call: Call, slot: Slot | undefined): ReplyOrRetry => {
     return beginOptimistic(call)
   const fence = position ? Fence.next(slot.draft.state, position) : []
   if (fence === undefined) return beginOptimistic(call)
-  const round = { call, fence, commit }
+  const round = { call, fence }
   const { external } = slot
   const stopAt = external && stopIfQueued(call)
   const running = runHandler(call, slot.draft, { hasSlot: true, external, stopAt })
@@ -166,19 +166,23 @@ const replayOrRun = (call: Call, known: State): ReplyOrRetry => {
   if (status._tag === "Ended") return Effect.succeed(replay(call, status.outcome))
   if (status._tag === "KeyReused") return reject(new InvalidPayload({ service, issue: keyReused }))
   const state = node.host.current()
-  if (state.language < 3)
-    return Effect.flatMap(Legacy.beginRound(call, known), (round) =>
-      round ? runOptimistic(round, state) : startOver
-    )
+  if (state.language < Language.floor) return enableFloor(call)
   const fence = position ? Fence.next(known, position) : []
   if (fence === undefined) return reject(new DeadlineExceeded({ service, started: false }))
-  return runOptimistic({ call, fence, commit }, state)
+  return runOptimistic({ call, fence }, state)
 }
 
 const reject = (error: RpcError) => Effect.fail(new WrappedRpcError(error))
 
-/** No handler has run, so this does not count as a retry. */
-const startOver: ReplyOrRetry = Effect.succeed({ keys: undefined })
+/**
+ * Starts the round again afterwards: until then, a node of 0.6.0 may commit the call in the way of language 2, which
+ * this commit would not notice. No handler has run, so it does not count as a retry.
+ */
+const enableFloor = (call: Call): ReplyOrRetry =>
+  Effect.matchEffect(call.node.host.enableLanguageFloor, {
+    onSuccess: () => Effect.succeed({ keys: undefined }),
+    onFailure: (error) => onFault(call, error)!
+  })
 
 const runOptimistic = (round: Round, state: State): ReplyOrRetry => {
   const { call } = round

@@ -3,7 +3,7 @@
  *
  * A *notice* names documents that may be deleted. To *settle* it is to begin the cascade of those that are missing.
  * Its writer does that after the delete, and the leader if the writer has failed. The collection is a stored format,
- * and separate from the remainders, which a leader of 0.3.0 would drop while their documents exist.
+ * and separate from the remainders.
  */
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
@@ -26,7 +26,7 @@ const Notice = Schema.Struct({
   /**
    * - `delete`: a document cascades as soon as it is missing.
    * - `swap`: a bulk load will add it again, so it never cascades.
-   * - `unknown`: an older release does not say which. It cascades if it is missing when the notice ends.
+   * - `unknown`: stored by releases up to 0.6.0 for a write that may be either. It cascades if it is missing when the notice ends.
    */
   kind: Schema.Literals(["delete", "swap", "unknown"]),
   /** Each leader counts from when it first sees the notice. */

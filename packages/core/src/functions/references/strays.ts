@@ -1,5 +1,5 @@
 /**
- * Writes the notice for a delete that came without one: from a node of 0.3.0 or one that lacks the reference, or
+ * Writes the notice for a delete that came without one: from a node that lacks the reference, or
  * unforeseen by `gate.ts` (RF7). Each node looks at once, because what a restore writes later is not left over. The
  * leader writes first, so the other nodes usually write nothing.
  */

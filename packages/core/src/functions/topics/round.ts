@@ -30,7 +30,7 @@ import type { Ran } from "../mutations/call.ts"
 import { copyOf } from "../transaction/apply.ts"
 import { Transaction } from "../transaction/Transaction.ts"
 import {
-  addPrerequisites,
+  createMissingCollections,
   canAppend,
   canCommit,
   grows,
@@ -157,7 +157,7 @@ const runOptimistic = Effect.fnUntraced(function* (
   const commitInTurn = () => {
     const writers = done.map(({ tx }) => tx)
     const waiting = writers.some(place.mustYield) ? place.yieldTo(writers) : Effect.void
-    return Effect.flatMapEager(waiting, () => commit(host, state, done))
+    return Effect.flatMapEager(waiting, () => commit(host, done))
   }
   let draft = dryRun(state, host.nowMs())
   for (const event of events) {
@@ -174,7 +174,7 @@ const runOptimistic = Effect.fnUntraced(function* (
       if (before._tag !== "Advanced") return before
       return Exit.isFailure(exit)
         ? { _tag: "Failed", event, handled, cause: exit.cause }
-        : yield* Effect.match(addPrerequisites(tx, host.documents), {
+        : yield* Effect.match(createMissingCollections(tx, host.documents), {
             onSuccess: () => advanced,
             onFailure: (error) => afterError(error, tx.meter)
           })
@@ -183,7 +183,7 @@ const runOptimistic = Effect.fnUntraced(function* (
     draft = tx.draft
     const isFull = host.elapsedMs() >= endMs || draft.state.bytes - state.bytes >= roundMaxBytes
     // The next handler must not read a time that the log will replace with its own.
-    if (isFull || isLarge(tx) || writesTime(tx.writes) || state.language < 3) break
+    if (isFull || isLarge(tx) || writesTime(tx.writes)) break
   }
   return yield* commitInTurn()
 })
@@ -264,12 +264,12 @@ const toMutation = (
   }
 }
 
-const commit = (host: Host, { language }: State, done: ReadonlyArray<Handled>) => {
+const commit = (host: Host, done: ReadonlyArray<Handled>) => {
   const mutations = done.map(({ mutation }) => mutation)
   const { meter } = done.at(-1)!.tx
   const conflicted = (at: number): Outcome => ({ _tag: "Conflicted", attempt: done[at]!.tx })
   const committing = host.commit({
-    operation: language < 3 ? mutations[0]!.batch : { _tag: "CommitMutations", mutations },
+    operation: { _tag: "CommitMutations", mutations },
     sender: { _tag: "System" },
     id: host.newId(),
     grows: grows(...done.map(({ tx }) => tx)),
@@ -279,8 +279,7 @@ const commit = (host: Host, { language }: State, done: ReadonlyArray<Handled>) =
       meter.note(Limits.commitBytes, bytes - (done.length > 1 ? roundMaxBytes : 0))
   })
   return Effect.match(committing, {
-    onSuccess: ({ matched }) =>
-      language < 3 || matched === done.length ? advanced : conflicted(matched),
+    onSuccess: ({ matched }) => (matched === done.length ? advanced : conflicted(matched)),
     onFailure: (error) => (isConflict(error) ? conflicted(0) : afterError(error, meter))
   })
 }

@@ -1,13 +1,12 @@
 /**
  * Turns a transaction into the batch that commits it, and checks the prerequisites of that batch.
  *
- * A plain batch needs only language 3 (WR14), but may contain only one delete by filter. The commit validates the
+ * A plain batch may contain only one delete by filter. The commit validates the
  * matches of each delete, so all but the largest become deletes by id, with the same effect. A transaction that does
- * not fit into a plain batch is marked `large`, and needs language 4.
+ * not fit into a plain batch is marked `large`.
  */
 import * as Effect from "effect/Effect"
 import type { Batch, Mutation, SingleOperation } from "@distri/store/command/Command"
-import * as Language from "@distri/store/command/Language"
 import { batchMax, readsMax } from "@distri/store/command/Limits"
 import { create } from "../../database/collection/internal/createCollection.ts"
 import { type Growth, growthOf } from "../../database/node/internal/limits.ts"
@@ -16,8 +15,6 @@ import type { SerialCommit } from "../../database/node/internal/speculation.ts"
 import { eventsCollection } from "../../database/node/internal/systemCollections.ts"
 import type { WriteError } from "../../database/protocol/DatabaseError.ts"
 import type { Documents } from "../../database/protocol/Documents.ts"
-import { emptyListsNeedLanguage4 } from "../../database/protocol/internal/language.ts"
-import * as Limits from "../internal/limits.ts"
 import type { Transaction } from "./Transaction.ts"
 
 /** `position` is the number of writes that the read has seen. */
@@ -79,7 +76,6 @@ export const toCommit = (tx: Recorded = { reads: [], writes: [] }): Commit => {
     else for (const id of deleted) operations.push({ _tag: "DeleteDocument", collection, id })
     positions.push(operations.length)
   }
-  // Without `reads`, the batch may need only language 1.
   if (reads.length === 0) return { batch: { _tag: "Batch", operations } }
   const moved = reads.map((read) => {
     const position = positions[read.position]!
@@ -107,45 +103,19 @@ const largestDelete = (writes: ReadonlyArray<RecordedWrite>) =>
     undefined
   )
 
-/** Whether the cloud has the collections and the language that the batch needs. */
-export const canCommit = (tx: Transaction): boolean =>
-  tx.missingCollections === undefined && (tx.snapshot.language >= 4 || !needsLanguage4(tx))
+/** Whether the cloud has the collections that the batch needs. */
+export const canCommit = (tx: Transaction): boolean => tx.missingCollections === undefined
 
-/**
- * Whether its writes may join a serial entry. A read with a newer keyword needs no language there. It is excluded all
- * the same, so that a pause does not decide whether the mutation enables that language (TX8).
- */
-export const canAppend = (tx: Transaction): boolean => {
-  const { language } = tx.snapshot
-  if (!canCommit(tx) || isLarge(tx)) return false
-  return (
-    language >= Language.latest ||
-    !tx.readLog.queries.some((read) => Language.isNewRead(read, language))
-  )
-}
+/** Whether its writes may join a serial entry. */
+export const canAppend = (tx: Transaction): boolean => canCommit(tx) && !isLarge(tx)
 
 /** Adds what `canCommit` lacks, so that the handler's next run can commit. */
-export const addPrerequisites = (
-  tx: Transaction,
-  documents: Documents
-): Effect.Effect<unknown, WriteError> => {
-  if (tx.missingCollections === undefined)
-    return Effect.flatMap(tx.host.enableLanguage(4), (outdated) =>
-      outdated.length === 0 ? Effect.void : Effect.fail(needsLanguage4(tx)!(outdated))
-    )
-  const creating = Effect.forEach(tx.missingCollections, (each) =>
+export const createMissingCollections = (tx: Transaction, documents: Documents) =>
+  Effect.forEach(tx.missingCollections ?? [], (each) =>
     each.declaredBound
       ? Effect.andThen(createWithBound(documents, each), create(documents, each))
       : create(documents, each)
-  )
-  return creating as Effect.Effect<unknown, WriteError>
-}
-
-/** If so, returns the function that makes the error about outdated nodes. */
-const needsLanguage4 = (tx: Transaction) => {
-  if (tx.draft.emptyLists === "shared") return emptyListsNeedLanguage4
-  return isLarge(tx) ? Limits.needsLanguage4 : undefined
-}
+  ) as Effect.Effect<unknown, WriteError>
 
 /** Whether the writes need free space in the database, and how much. */
 export const grows = (...transactions: ReadonlyArray<Transaction>): Growth =>

@@ -32,8 +32,6 @@ const transferIntervalMs = { blocked: 2000, strained: 30_000 }
 /** The leader replies after this long even if nothing has changed. */
 const replyWithinMs = 20_000
 const retryDelay = "1 second"
-/** A leader of an earlier release refuses each request, and counts that in its stats. */
-const retryRefusedDelay = "1 minute"
 
 interface Options {
   readonly cluster: ClusterId
@@ -207,10 +205,9 @@ export class HealthMonitor {
     }).pipe(
       Effect.matchEffect({
         onSuccess: (health) => Effect.sync(() => (this.#received = { leader, health })),
-        onFailure: (error) => {
+        onFailure: () => {
           this.#received = undefined
-          const isRefused = error._tag === "CallFailed" && error.isNotOffered === true
-          return Effect.sleep(isRefused ? retryRefusedDelay : retryDelay)
+          return Effect.sleep(retryDelay)
         }
       }),
       Effect.forever

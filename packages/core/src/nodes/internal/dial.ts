@@ -17,6 +17,7 @@ import type { Hello } from "../../rpc/Handshake.ts"
 import { byDefault, ProvidedDenyList } from "../../rpc/internal/providedDenyList.ts"
 import type { NodeId, UpdateInfo } from "../../rpc/UpdateInfo.ts"
 import { DialFailed, Transport } from "../../transport/Transport.ts"
+import type { Unreachable } from "../ConnectionPool.ts"
 import type { NameRegistry } from "../NameRegistry.ts"
 import { heard, NodeTable } from "../NodeTable.ts"
 import { type AddressBook, backoffError, type Entry } from "./addressBook.ts"
@@ -45,7 +46,8 @@ const isMismatch = (error: OpenError): boolean =>
 export const makeDial = Effect.fnUntraced(function* (
   hello: Pick<Hello, "cluster" | "node" | "operator">,
   book: AddressBook,
-  nowMs: () => number
+  nowMs: () => number,
+  oldRelease: Deferred.Deferred<Unreachable>
 ) {
   const open = yield* makeOpen(hello, book, nowMs)
   // A latch that signals that another node has this node's name on its deny list.
@@ -63,6 +65,8 @@ export const makeDial = Effect.fnUntraced(function* (
           const wasMismatch = entry.lastError !== undefined && isMismatch(entry.lastError)
           book.recordFailure(entry, error, nowMs())
           if (isOwnNameRefused(error)) selfDenied?.openUnsafe()
+          if (error._tag === "VersionMismatch" && ["the release", "protocol"].includes(error.what))
+            Deferred.doneUnsafe(oldRelease, Effect.succeed({ address: entry.address, error }))
           // Only nodes log the mismatch. A client gets it as the error of its calls.
           return hello.node !== undefined && isMismatch(error) && !wasMismatch
             ? Effect.logWarning(`this node cannot connect to ${entry.address}: ${error.message}`)

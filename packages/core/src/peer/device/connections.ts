@@ -11,7 +11,7 @@ import * as RcMap from "effect/RcMap"
 import type * as Scope from "effect/Scope"
 import { UnknownOutcome } from "../../client/CallError.ts"
 import { type CallOptions, Client } from "../../client/Client.ts"
-import { callerOf, needsProtocol2 } from "../../client/internal/caller.ts"
+import { callerOf } from "../../client/internal/caller.ts"
 import * as Streaming from "../../client/internal/streaming.ts"
 import * as ServiceCodec from "../../rpc/codec/ServiceCodec.ts"
 import { millisOf } from "../../millisOf.ts"
@@ -147,7 +147,6 @@ const sendNegotiatingEncoding = (
     // Headers only: no peer accepts a user, so none learns one.
     const caller = callerOf(yield* Effect.context<never>(), service._tag, undefined)
     if (caller instanceof Error) return yield* caller
-    if (caller !== undefined && connection.protocol === 1) return yield* needsProtocol2()
     while (true) {
       const request = yield* encode(payload, connection)
       const reply = yield* ClientConnection.sendRequest(connection, {

@@ -32,7 +32,7 @@ export interface BodyCodecs {
 /**
  * How a caller that has the service's schemas encodes a body. Each is a `mode` of the request's head.
  *
- * - `typed`: Effect's `SchemaBinary`, which every release reads.
+ * - `typed`: Effect's `SchemaBinary`.
  * - `compact`: faster, for equal schemas on caller and node. Uses `SchemaBinary` for unsupported schemas.
  * - `tolerant`: self-describing, for schemas that differ.
  */

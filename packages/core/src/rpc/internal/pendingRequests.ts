@@ -44,7 +44,6 @@ interface Entry {
 type FollowUp = Effect.Effect<void, Wire.MalformedFrame> | undefined
 
 export interface Options {
-  readonly headCodec: Wire.HeadCodec
   readonly limits: ConnectionLimits
   /** A larger reply in chunks counts as malformed. Default: no limit. */
   readonly replyMaxBytes?: number
@@ -181,7 +180,7 @@ export class PendingRequests {
 
   /** Handles one frame. Fails if the frame is malformed, or of a kind that nodes do not send. */
   handleFrame(frame: Uint8Array): FollowUp {
-    const decoded = Wire.decode(this.#options.headCodec, frame)
+    const decoded = Wire.decode(frame)
     if (Result.isFailure(decoded)) return Effect.fail(decoded.failure)
     const message = decoded.success
     if ("id" in message) this.#onAnswer(message._tag === "Load" ? -message.id : message.id)

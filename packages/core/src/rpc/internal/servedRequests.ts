@@ -39,7 +39,6 @@ interface NodeCallbacks extends Pick<ServerContext, "onHeartbeat" | "onRaftFrame
  */
 export class ServedRequests {
   readonly #connection: Connection
-  readonly #headCodec: Wire.HeadCodec
   readonly #server: Server["Service"]
   readonly #caller: Caller
   readonly #nodeCallbacks: NodeCallbacks
@@ -51,20 +50,18 @@ export class ServedRequests {
 
   constructor(
     connection: Connection,
-    headCodec: Wire.HeadCodec,
     server: Server["Service"],
     caller: Caller,
     nodeCallbacks: NodeCallbacks
   ) {
     this.#connection = connection
-    this.#headCodec = headCodec
     this.#server = server
     this.#caller = caller
     this.#nodeCallbacks = nodeCallbacks
   }
 
   handleFrame(frame: Uint8Array): FollowUp {
-    const decoded = Wire.decode(this.#headCodec, frame)
+    const decoded = Wire.decode(frame)
     if (Result.isFailure(decoded)) return Effect.fail(decoded.failure)
     const message = decoded.success
     switch (message._tag) {
@@ -205,7 +202,7 @@ export class ServedRequests {
   #openStream<E>(wireId: number, id: number, load: Wire.LoadHead): Effect.Effect<Duplex<E>> {
     const duplex = new Duplex<E>(this.#connection, wireId)
     if (this.#idByWireId.get(wireId) === id) this.#streams.set(wireId, duplex)
-    const reply = Wire.encodeReply(this.#headCodec, wireId, { outcome: "open", size: 0, load })
+    const reply = Wire.encodeReply(wireId, { outcome: "open", size: 0, load })
     return Effect.as(Effect.ignore(this.#connection.send(reply)), duplex)
   }
 
@@ -221,7 +218,7 @@ export class ServedRequests {
     const head = { outcome, size: body.length, load }
     if (pass?.({ _tag: "Reply", id: wireId, head, body } satisfies Wire.Message)) return true
     // `writeReply` fills `Wire.headBuffer`.
-    const headBytes = Wire.writeReply(this.#headCodec, wireId, head)
+    const headBytes = Wire.writeReply(wireId, head)
     return offer(Wire.headBuffer, headBytes, body)
   }
 
@@ -254,17 +251,16 @@ export class ServedRequests {
         Effect.map(() => this.#server.recordProgress(id))
       )
     const { body = new Uint8Array(), ...headFields } = response
-    const head = Wire.encodeReply(this.#headCodec, wireId, {
+    const head = Wire.encodeReply(wireId, {
       ...headFields,
       size: body.length,
       load
     })
     if (body.length <= Wire.inlineMaxBytes) return send(head, body)
-    const firstChunkBytes = this.#headCodec.hasFirstChunkInReply ? Wire.chunkBytes : 0
     const sendChunk = (part: Uint8Array) => send(Wire.encodeChunk(wireId), part)
     return Effect.andThen(
-      send(head, body.subarray(0, firstChunkBytes)),
-      Effect.forEach(Wire.chunks(body, firstChunkBytes), sendChunk, { discard: true })
+      send(head, new Uint8Array()),
+      Effect.forEach(Wire.chunks(body), sendChunk, { discard: true })
     ).pipe(Effect.timeout(timeoutMaxMs))
   }
 }

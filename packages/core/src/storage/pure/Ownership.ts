@@ -12,7 +12,7 @@ import * as Schema from "effect/Schema"
 /** A stored format. */
 export const Ownership = Schema.Struct({
   owner: Schema.String,
-  /** `sinceMs` tells one entry from the next. Release 0.2.0 counts its wait from there. */
+  /** `sinceMs` tells one entry from the next. */
   heir: Schema.optionalKey(Schema.Struct({ cloud: Schema.String, sinceMs: Schema.Number })),
   copies: Schema.Array(Schema.String)
 })

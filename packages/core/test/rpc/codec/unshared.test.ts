@@ -127,7 +127,7 @@ const inMode =
 /** Each way in which a value reaches a program. */
 const decoders: Record<string, Decode> = {
   "a call": inMode("compact"),
-  "a call of protocol 1": inMode("typed"),
+  "a call in SchemaBinary": inMode("typed"),
   "a call with other schemas": inMode("tolerant"),
   HTTP: (field, sent) => {
     const data = new TextEncoder().encode(JSON.stringify(sent))

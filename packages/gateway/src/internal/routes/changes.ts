@@ -6,7 +6,7 @@
 import type { Client } from "@distri/core/client/Client"
 import { type ChangeEvent, ResumeToken } from "@distri/core/database/protocol/Documents"
 import { WatchedChange } from "@distri/core/database/protocol/WatchPoll"
-import { serviceFor } from "@distri/core/database/protocol/WatchService"
+import { Watch } from "@distri/core/database/protocol/WatchService"
 import { LogIndex } from "@distri/store/value/LogIndex"
 import type { Fields } from "@distri/store/value/Value"
 import * as Effect from "effect/Effect"
@@ -74,7 +74,7 @@ export const changesRoute = (
    * first output, so the comment lets the client see it before the next change.
    */
   const confirmResume = (filter: Fields, after: ResumeToken) =>
-    client.call(serviceFor({ filter }), { collection: name, filter, after, limit: 1 }).pipe(
+    client.call(Watch, { collection: name, filter, after, limit: 1 }).pipe(
       Effect.as([": resumed\n\n"]),
       // If the token has expired on this node, another may still have the changes. The watch tries each.
       Effect.catchTag("ResumeExpired", () => Effect.succeed([])),

@@ -4,7 +4,8 @@
  */
 import type { CallOptions, Client } from "@distri/core/client/Client"
 import type * as Collection from "@distri/core/database/collection/Collection"
-import { previewServiceFor } from "@distri/core/database/node/DatabaseServicesV2"
+import { callAnyRelease } from "@distri/core/database/protocol/numberedServices"
+import { Preview } from "@distri/core/database/protocol/WriteServices"
 import { requestHashOf, withRequestHash } from "@distri/core/functions/node/Inspection"
 import {
   type Batch,
@@ -110,7 +111,9 @@ const committer = (client: Client["Service"], rulesOf: (name: string) => Rules.R
   Effect.fnUntraced(function* (batch: typeof Batch.Type | Update, options: CallOptions) {
     // The client may hold advisory locks for this transaction. `isReserved` skips the wait for such locks.
     const request = { write: batch, isReserved: true }
-    const preview = yield* Effect.result(client.call(previewServiceFor(request), request))
+    const preview = yield* Effect.result(
+      callAnyRelease(Preview, (service) => client.call(service, request))
+    )
     const { hash = conflictingHash, written = [] } =
       preview._tag === "Success" ? preview.success : {}
     const invalidWrite = written.find(

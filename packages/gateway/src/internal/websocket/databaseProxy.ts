@@ -15,15 +15,21 @@ import {
   OpenSession
 } from "@distri/core/database/node/DatabaseServices"
 import {
-  DatabaseServicesV2,
-  type Preview,
-  Reserve,
-  servicesByLanguage
-} from "@distri/core/database/node/DatabaseServicesV2"
-import { Aggregate, Aggregate2 } from "@distri/core/database/node/QueryServices"
-import { watchServices } from "@distri/core/database/protocol/WatchService"
+  aliasesOf,
+  callAnyRelease,
+  numberedNames
+} from "@distri/core/database/protocol/numberedServices"
+import { Aggregate } from "@distri/core/database/protocol/QueryServices"
+import { databaseKindOf } from "@distri/core/database/protocol/serviceNames"
+import { Watch } from "@distri/core/database/protocol/WatchService"
+import {
+  ExecuteAllV2,
+  ExecuteV2,
+  Preview,
+  Reserve
+} from "@distri/core/database/protocol/WriteServices"
 import { NotAuthorized } from "@distri/core/rpc/RpcError"
-import * as Service from "@distri/core/rpc/Service"
+import type * as Service from "@distri/core/rpc/Service"
 import * as CommandCodec from "@distri/store/command/CommandCodec"
 import { InvalidCommand } from "@distri/store/command/Refusal"
 import { Query } from "@distri/store/query/Query"
@@ -58,10 +64,8 @@ export const databaseForwarders = (
   settings: Settings
 ): ReadonlyArray<Forwarder> => {
   const checkedWrites = makeCheckedWrites(client, settings)
-  // `Preview` and `Reserve` also have `repeat: "read"`, but `transactionForwarders` handles them.
   const reads = Array.from<Service.Any>(DatabaseServices.requests.values()).filter(
-    (service) =>
-      Service.optionsOf(service).repeat === "read" && !DatabaseServicesV2.requests.has(service._tag)
+    ({ _tag }) => !numberedNames.has(_tag) && ["read", "poll"].includes(databaseKindOf(_tag)!)
   )
   const forwarders = [
     ...reads.map((service) =>
@@ -69,7 +73,9 @@ export const databaseForwarders = (
     ),
     ...transactionForwarders(client, checkedWrites, settings.auth),
     ...writeForwarders(checkedWrites)
-  ]
+  ].flatMap(({ forward, service }) =>
+    [service, ...aliasesOf(service)].map((each) => ({ service: each, forward }))
+  )
   if (settings.collections.length === 0) return forwarders
   return forwarders.map(({ forward, service }) => ({
     service,
@@ -78,7 +84,7 @@ export const databaseForwarders = (
 }
 
 /** A page cannot change a definition, so it has no builds to wait for. */
-const noBuilds: Forwarder = { service: ListBuilds, forward: () => Effect.undefined }
+const noBuilds: Forwarder = { service: ListBuilds, forward: () => Effect.succeed([]) }
 
 /** Some services nest the query under `query`; the others have `collection` at the top level. */
 type ReadRequest = (Query & { readonly query?: Query; readonly cursor?: string }) | undefined
@@ -96,9 +102,7 @@ const readForwarder = (
     if (reason !== undefined) return yield* new NotAuthorized({ service: service._tag, reason })
     const rules = rulesOf(query.collection)
     // The sort of an aggregation names the fields of its groups.
-    yield* rules.checkRead(
-      service === Aggregate || service === Aggregate2 ? { ...query, sort: [] } : query
-    )
+    yield* rules.checkRead(service === Aggregate ? { ...query, sort: [] } : query)
     // `documents.read` finds the node that holds the snapshot of a cursor.
     const reply = yield* payload?.cursor === undefined
       ? client.call(service, payload, options)
@@ -108,9 +112,7 @@ const readForwarder = (
         })
     const visible = yield* VisibleReplies.ofRead(reply, query, rules)
     // A watch sends its next poll to the `node` of the reply.
-    return watchServices.some((watch) => watch === service)
-      ? { ...(visible as object), node: gatewayAddress }
-      : visible
+    return service === Watch ? { ...(visible as object), node: gatewayAddress } : visible
   })
 })
 
@@ -122,20 +124,21 @@ const transactionForwarders = (
   { check, checkRead, denialReason, keepHiddenFields, rulesOf }: CheckedWrites,
   auth: Auth
 ): ReadonlyArray<Forwarder> => [
-  ...servicesByLanguage.map(({ Preview: service }): Forwarder => ({
-    service,
+  {
+    service: Preview,
     forward: Effect.fnUntraced(function* (request: Service.Payload<typeof Preview>, user, options) {
       const { read, write } = request
       if (read !== undefined) yield* checkRead(read, user)
       if (write !== undefined) yield* check(write, user)
+      const payload = write ? { ...request, write: keepHiddenFields(write) } : request
       const reply = yield* Effect.mapError(
-        call(service, write ? { ...request, write: keepHiddenFields(write) } : request, options),
+        callAnyRelease(Preview, (service) => call(service, payload, options)),
         withoutOtherId(auth, user)
       )
       const visible = yield* VisibleReplies.ofPreview(reply, read, rulesOf)
       return { ...visible, snapshot: { ...reply.snapshot, home: gatewayAddress } }
     })
-  })),
+  },
   {
     service: Reserve,
     // A reservation (an advisory lock) delays other writers, so it covers only what the user may both read
@@ -216,9 +219,7 @@ const writeForwarders = (checkedWrites: CheckedWrites): ReadonlyArray<Forwarder>
       // The idempotency key of the request becomes the session id.
       forward: (_, __, { idempotencyKey = "" }) => Effect.succeed(idempotencyKey)
     },
-    ...[{ Execute, ExecuteAll }, ...servicesByLanguage].flatMap((services) => [
-      { service: services.Execute, forward: execute },
-      { service: services.ExecuteAll, forward: executeAll }
-    ])
+    ...[Execute, ExecuteV2].map((service) => ({ service, forward: execute })),
+    ...[ExecuteAll, ExecuteAllV2].map((service) => ({ service, forward: executeAll }))
   ]
 }

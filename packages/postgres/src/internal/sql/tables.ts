@@ -25,7 +25,7 @@ import * as Write from "./write.ts"
  */
 export const format = 2
 
-/** The log language with which a cloud begins. The engine needs it, and a later one would prevent a rollback. */
+/** The log language with which a cloud begins. The engine needs it. The first write enables `Language.floor`. */
 export const firstLanguage = 3
 
 /** A node that holds the write lock, and sends nothing for this long, loses its connection and the lock. */

@@ -21,6 +21,6 @@ export const findObstacle = (state: State, definition: Any): string | undefined 
   const index = indexes.find((each) => relaxed(definition, each) !== each)
   return (
     index &&
-    `the unique index "${index.name}" of "${collection}" is on a field that an upgrade removes, so it refuses documents of the new schema as duplicates; a starting node makes it sparse, which needs language 4, or run "distri db index ${collection} --drop ${index.name}"`
+    `the unique index "${index.name}" of "${collection}" is on a field that an upgrade removes, so it refuses documents of the new schema as duplicates; a starting node makes it sparse, or run "distri db index ${collection} --drop ${index.name}"`
   )
 }

@@ -44,7 +44,7 @@ type Failure = { readonly _tag?: string; readonly message: string }
 export const isTransient = ({ _tag = "" }: { readonly _tag?: string }): boolean =>
   ["NotCommitted", "Overloaded", "Unavailable", "Ambiguous"].includes(_tag)
 
-/** A mutation with 100 writes would enable language 4. */
+/** Stays within a plain batch, which may share its log entry with other mutations. */
 const writesMax = 50
 
 /** Safe to repeat. */

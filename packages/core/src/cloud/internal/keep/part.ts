@@ -13,7 +13,6 @@ import { ActionRefused } from "../../workflows/WorkflowServices.ts"
 import * as Agreement from "../data/agreement.ts"
 import { apply } from "./apply.ts"
 import { checkBound } from "./fields.ts"
-import { findOlderNode, liftBesideOlderNodes } from "./olderNodes.ts"
 import { keepTrimmed } from "./trimmer.ts"
 
 export const partsFor = (
@@ -35,7 +34,6 @@ const start = Effect.fnUntraced(function* (bounded: ReadonlyArray<Any>, node: st
   const runners = { host, mutations: yield* LocalMutations.make, queries: yield* LocalQueries.make }
   for (const definition of bounded)
     yield* Effect.forkScoped(guard(keepTrimmed(runners, definition)))
-  yield* Effect.forkScoped(liftBesideOlderNodes(host, bounded))
   const findDissent = yield* Agreement.make(node, {
     noun: "bound or none",
     agrees: (call, definition) =>
@@ -60,9 +58,6 @@ const start = Effect.fnUntraced(function* (bounded: ReadonlyArray<Any>, node: st
       return yield* Effect.fail(
         `${node} declares no bound for "${collection}"; finish the deploy first`
       )
-    const older = yield* findOlderNode
-    if (older !== undefined)
-      return yield* Effect.fail(`${older} runs a release without bounds; finish the upgrade first`)
     const dissent = force || isDryRun ? [] : yield* findDissent(definition)
     if (dissent.length > 0)
       return yield* Effect.fail(

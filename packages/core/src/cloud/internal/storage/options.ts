@@ -13,9 +13,8 @@ export const isSchedule = (backup: unknown): backup is BackupSchedule => Predica
 export const backupCallers = ({ backup }: CloudNodeOptions): Callers | undefined =>
   isSchedule(backup) ? backup.callers : backup
 
-export const storageIssue = ({ backup, data, storage }: CloudNodeOptions): string | undefined => {
-  // Released programs may write `{ ...config, data: config.storage }`.
-  if (storage !== undefined && !Layer.isLayer(storage) && data === undefined)
+export const storageIssue = ({ backup, storage }: CloudNodeOptions): string | undefined => {
+  if (storage !== undefined && !Layer.isLayer(storage))
     return `storage must be a layer, such as FolderStorage.layer(path) or S3.layer({ bucket }); for the folder of the database, did you mean "data"?`
   return isSchedule(backup) ? (findInSchedule(backup) ?? cronIssue(backup)) : undefined
 }

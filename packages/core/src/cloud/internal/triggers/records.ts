@@ -19,7 +19,6 @@ import { LogMember } from "../../../log/LogMember.ts"
 import { NodeTable } from "../../../nodes/NodeTable.ts"
 import type { NodeId } from "../../../rpc/UpdateInfo.ts"
 import { CurrentStart } from "../../../StartProgress.ts"
-import { findOlderNode } from "../keep/olderNodes.ts"
 import { makeIsUnsure, meetingMs } from "../otherNodes.ts"
 import * as Survey from "./survey.ts"
 
@@ -91,14 +90,10 @@ const watch = Effect.fnUntraced(function* (
     )
     if (ids.length === 0) return true
     if (yield* mayMissNodes) return false
-    const [{ isComplete, voicesOn }, older] = [yield* survey, yield* findOlderNode]
+    const { isComplete, voicesOn } = yield* survey
     const warnings: Array<string> = []
     for (const id of ids) {
       const [own, voices] = [triggers.declaredFor(id), voicesOn(id)]
-      if (older !== undefined && own.length > 0)
-        warnings.push(
-          `${older} runs a release without triggers, so its writes skip ${quote(own)} of "${id}"; finish the upgrade, and then backfill what they maintain`
-        )
       const expiry = findStoredExpiry(state, id, own)
       if (expiry !== undefined) warnings.push(expiry)
       if (voices.some(({ declared }) => declared && declared.length < own.length)) unseen.add(id)

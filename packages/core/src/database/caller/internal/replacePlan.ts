@@ -70,8 +70,6 @@ export class ReplacePlan {
   private readonly expirations: Array<Step> = []
   private readonly stored = { documents: 0, bytes: 0 }
   private readonly nowMs: number
-  /** While the end state has at most one empty list under an index, the writes are ordered to need no language 4. */
-  private emptyList: Indexes.EmptyList = "value"
   /** How many documents of the input are stored already. */
   matched = 0
 
@@ -90,7 +88,7 @@ export class ReplacePlan {
       return { position, reason: Schema.decodeSync(OperationRefusal)(measured) }
     const { delta, stored } = measured
     if (stored.expiresMs <= this.nowMs) return void this.expired.set(document._id, position)
-    const [rival] = this.wanting(document, delta, /* stays */ true)
+    const [rival] = this.wanting(document, delta)
     if (rival !== undefined)
       return this.duplicate(
         { document, position },
@@ -120,7 +118,7 @@ export class ReplacePlan {
     const { bytes } = measured.delta
     this.stored.documents += 1
     this.stored.bytes += bytes
-    for (const { index, item } of this.wanting(document, measured.delta, holder === undefined)) {
+    for (const { index, item } of this.wanting(document, measured.delta)) {
       if (holder === undefined)
         return this.duplicate(
           item,
@@ -193,14 +191,13 @@ export class ReplacePlan {
     return delta._tag === "Growth" ? ({ _tag: "Measured", stored, delta } as const) : delta
   }
 
-  /** The other items that have a unique key of `document`. If that `stays`, they may share an empty list. */
-  private wanting(document: Document, delta: Collections.Delta, stays: boolean) {
+  /** The other items that have a unique key of `document`. */
+  private wanting(document: Document, delta: Collections.Delta) {
     const wanted = { ...this.empty, indexes: this.wanted }
-    const conflicts = Collections.uniqueConflicts(wanted, document, delta, this.emptyList)
-    if (stays && conflicts.some(({ isOfEmptyList }) => isOfEmptyList)) this.emptyList = "missing"
-    return conflicts
-      .filter(({ isOfEmptyList }) => !isOfEmptyList || this.emptyList === "value")
-      .map(({ index, stored }) => ({ index, item: this.items.get(stored.document._id)! }))
+    return Collections.uniqueConflicts(wanted, document, delta).map(({ index, stored }) => ({
+      index,
+      item: this.items.get(stored.document._id)!
+    }))
   }
 
   private deletion(id: string, position: number): Step {

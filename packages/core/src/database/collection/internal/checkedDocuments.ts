@@ -197,12 +197,12 @@ export const checkedDocuments = <E>(
     describe: (collection, options) =>
       Effect.suspend(() => {
         Options.throwIfIssue(findIn.describe(options))
-        return describe!(collection, options)
+        return describe(collection, options)
       }),
     builds: (options) =>
       Effect.suspend(() => {
         Options.throwIfIssue(findIn.builds(options))
-        return documents.builds!(options)
+        return documents.builds(options)
       }),
     live: (given, options) =>
       Stream.unwrap(

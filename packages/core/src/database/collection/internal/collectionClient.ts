@@ -62,7 +62,7 @@ export const make = <S extends DocumentSchema, E>(
     options?: PageOptions & DecodeOptions
   ) {
     const page = yield* checked(findInTyped.read, query, options, () =>
-      readPage(documents, untypedQuery(collection, query), options)
+      documents.read(untypedQuery(collection, query), options)
     )
     const found: Array<Found<S["Type"]>> = []
     const undecodable: Array<DocumentDecodeError> = []
@@ -197,15 +197,6 @@ const makeWrites = <S extends DocumentSchema, E>(
       findAndModify(operations.deleteOne(filter, { ...options, returning: "before" }), options),
     operations: guardOperations(operations)
   })
-}
-
-/** A `Documents` that was written for an earlier release ignores `total`. */
-const readPage = <E>(documents: Documents<E>, query: Query, options?: PageOptions) => {
-  const read = documents.read(query, options)
-  if (options?.total !== true) return read
-  return Effect.tap(read, ({ total }) =>
-    total === undefined ? TypedQueries.failUnsupported("total") : Effect.void
-  )
 }
 
 const loggedIdsMax = 10

@@ -30,21 +30,15 @@ export const create = Effect.fnUntraced(function* <E>(
   const conflictingIndexes = yield* Effect.filter(indexes, (index) =>
     failsWith("IndexExists", IndexBuilds.run(documents, { _tag: "CreateIndex", collection, index }))
   )
-  // Undefined if the nodes run an earlier release, which cannot describe a collection.
-  const stored = describe && (yield* describe(collection))
-  const givenOptions = optionNames.filter((name) => definition[name] !== undefined)
-  if (stored === undefined && givenOptions.length > 0)
-    yield* Effect.logWarning(
-      `"${collection}" exists, and its ${givenOptions.join(" and ")} may differ from the definition; upgrade the nodes to have that checked`
-    )
+  const stored = yield* describe(collection)
   // An extra index is only a warning: a newer release of the application may have added it.
-  for (const index of stored?.indexes ?? [])
+  for (const index of stored.indexes)
     if (!indexes.some(({ name }) => name === index.name))
       yield* Effect.logWarning(
         `"${collection}" keeps the index "${index.name}" ${formatIndex(index)}, which its definition does not name; \`alter\` removes it`
       )
 
-  const optionConflicts = stored === undefined ? [] : describeOptionConflicts(stored, definition)
+  const optionConflicts = describeOptionConflicts(stored, definition)
   const indexConflicts = conflictingIndexes.map((index) => describeIndexConflict(stored, index))
   if (optionConflicts.length === 0 && indexConflicts.length === 0) return
   const issue = `"${collection}" exists with another definition: ${[...optionConflicts, ...indexConflicts].join("; ")}. To apply the new definition, run \`alter\` of the collection once`

@@ -2,7 +2,6 @@
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import * as Stream from "effect/Stream"
-import { InvalidQuery } from "@distri/store/command/Refusal"
 import type { Fields } from "@distri/store/value/Value"
 import type { DocumentSchema } from "../Collection.ts"
 import type { OnUndecodable } from "../CollectionClient.ts"
@@ -26,16 +25,14 @@ export const make = <S extends DocumentSchema, E>(
   handleUndecodable: HandleUndecodable
 ): TypedQueries<S, E> => ({
   aggregate: (aggregation: object, options) =>
-    (documents.aggregate?.({ ...aggregation, collection }, options) ??
-      failUnsupported("aggregate")) as Effect.Effect<never>,
+    documents.aggregate({ ...aggregation, collection }, options) as Effect.Effect<never>,
   distinct: (path, filter: object | undefined, options) =>
-    (documents.distinct?.(collection, path, filter as Fields, options) ??
-      failUnsupported("distinct")) as Effect.Effect<never>,
+    documents.distinct(collection, path, filter as Fields, options) as Effect.Effect<never>,
   live: (query: object = {}, { onUndecodable, ...options } = {}) =>
-    documents
-      .live?.({ ...query, collection }, options)
-      .pipe(Stream.mapEffect(makeLiveDecoder(codec, handleUndecodable, onUndecodable))) ??
-    Stream.fromEffect(failUnsupported("live"))
+    Stream.mapEffect(
+      documents.live({ ...query, collection }, options),
+      makeLiveDecoder(codec, handleUndecodable, onUndecodable)
+    )
 })
 
 /**
@@ -65,11 +62,3 @@ const makeLiveDecoder = <D>(
     return { ...result, found, ...(undecodable.length > 0 && { undecodable }) }
   })
 }
-
-export const failUnsupported = (method: string) =>
-  Effect.fail(
-    new InvalidQuery({
-      path: "",
-      issue: `the Documents given to Collection.over do not implement ${method}; pass Client.documents or Database.documents`
-    })
-  )

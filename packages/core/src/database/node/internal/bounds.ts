@@ -79,7 +79,7 @@ export const createWithBound = (documents: Documents, definition: Collection.Any
     Effect.catchTag("BatchRefused", () => Effect.void)
   )
   return Effect.catchTag(
-    documents.describe!(definition.collection),
+    documents.describe(definition.collection),
     "CollectionNotFound",
     () => creating
   )

@@ -5,7 +5,6 @@
  * double against the budget of background work.
  */
 import * as Effect from "effect/Effect"
-import { isNeededByStep } from "@distri/store/apply/emptyLists"
 import type { ContinueBuild, Operation } from "@distri/store/command/Command"
 import * as Base from "@distri/store/state/Base"
 import * as Size from "@distri/store/state/Size"
@@ -13,11 +12,9 @@ import type { RunningBuild, State } from "@distri/store/state/State"
 import { leaderTask } from "../../../log/leaderTask.ts"
 import { ReplicatedLog } from "../../../log/ReplicatedLog.ts"
 import { monotonicMs } from "../../../monotonicMs.ts"
-import { emptyListsNeedLanguage4 } from "../../protocol/internal/language.ts"
 import type { FunctionHost } from "../FunctionHost.ts"
 import { footprintOf, type Limits } from "./limits.ts"
 import { proposeAsLeader } from "./proposeAsLeader.ts"
-import type { Reads } from "./reads.ts"
 import type { Replica } from "./replica.ts"
 
 /** Steps grow with the build, so that the first do not delay writes by much while their code is still cold. */
@@ -41,8 +38,7 @@ export const lacksRoomForIndex = (error: {
 export const run = Effect.fnUntraced(function* (
   replica: Replica,
   limits: Limits,
-  runWork: Reads["run"],
-  enableLanguage: FunctionHost["enableLanguage"]
+  enableLanguageFloor: FunctionHost["enableLanguageFloor"]
 ) {
   const log = yield* ReplicatedLog
   const propose = yield* proposeAsLeader(replica)
@@ -50,15 +46,6 @@ export const run = Effect.fnUntraced(function* (
   const weight = log.documents === undefined ? 2 : 1 / 6
   let fullSinceMs: number | undefined
   let lastIndex = 0
-
-  /** Enables language 4 if the step needs it (ST24). */
-  const nextOf = Effect.fnUntraced(function* (state: State, build: RunningBuild) {
-    const next = stepOf(build)
-    const mayNeed = state.language < 4 && build.target.indexes.some(({ unique }) => unique)
-    if (!mayNeed || !(yield* runWork(() => isNeededByStep(state, build, next.limit)))) return next
-    const outdated = yield* enableLanguage(4)
-    return outdated.length === 0 ? next : abortOf(build, emptyListsNeedLanguage4(outdated).issue)
-  })
 
   /** A step that was lost is not needed, and one that arrives late is just another step. */
   const step = Effect.fnUntraced(function* (collection: string) {
@@ -69,7 +56,9 @@ export const run = Effect.fnUntraced(function* (
     const isFull = !hasRoom(state, limits)
     fullSinceMs = isFull ? (fullSinceMs ?? nowMs) : undefined
     if (isFull && nowMs - fullSinceMs! < roomWaitMs) return { afterMs: roomCheckMs }
-    const index = yield* propose(isFull ? abortOf(build, noRoom) : yield* nextOf(state, build))
+    // The build may be the first work of a data folder in an earlier language, with its rule for empty lists (ST23).
+    yield* enableLanguageFloor
+    const index = yield* propose(isFull ? abortOf(build, noRoom) : stepOf(build))
     fullSinceMs = undefined
     const isAlone = index === build.id + 1 || index === lastIndex + 1
     lastIndex = index

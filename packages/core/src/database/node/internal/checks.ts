@@ -5,7 +5,6 @@ import * as Effect from "effect/Effect"
 import type { Pacer } from "../../caller/internal/pacer.ts"
 import type { FunctionHost } from "../FunctionHost.ts"
 import * as CascadeGate from "./cascadeGate.ts"
-import * as EmptyListGate from "./emptyListGate.ts"
 import * as FileGate from "./fileGate.ts"
 import * as GroupedCommits from "./groupedCommits.ts"
 import * as LanguageGate from "./languageGate.ts"
@@ -33,7 +32,6 @@ export const make = Effect.fnUntraced(function* (
     yield* TriggerGate.make(replica),
     throttle.check,
     FileGate.make((holds) => commit(holds), random.ulid),
-    yield* EmptyListGate.make(language.enable, replica, pacer),
     language.check,
     yield* ScanLimit.make(replica, pacer, maxScanned),
     cascadeGate
@@ -48,5 +46,5 @@ export const make = Effect.fnUntraced(function* (
     const delay = throttle.delayOf(given.operation, given.timeoutMs)
     return delay ? Effect.andThen(delay, () => grouped(given)) : grouped(given)
   }
-  return { propose, commit, cascadeGate, throttle, enableLanguage: language.enable }
+  return { propose, commit, cascadeGate, throttle, enableLanguageFloor: language.enableFloor }
 })

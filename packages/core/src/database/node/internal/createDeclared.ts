@@ -11,9 +11,9 @@ import * as Transitions from "./transitions.ts"
 export const createDeclared = (documents: Documents, definition: Collection.Any) => {
   const asDeclared = Collection.over(documents, definition).create
   const forNow = Effect.gen(function* () {
-    const stored = yield* documents.describe!(definition.collection).pipe(
-      Effect.catchTag("CollectionNotFound", () => Effect.undefined)
-    )
+    const stored = yield* documents
+      .describe(definition.collection)
+      .pipe(Effect.catchTag("CollectionNotFound", () => Effect.undefined))
     if (stored === undefined) return yield* asDeclared
     const indexes = stored.indexes.map((index) => Transitions.relaxed(definition, index))
     // Apart from the new indexes, whose builds may fail.

@@ -24,9 +24,8 @@ export const collectionInfos = ({ collections }: State) =>
     version: collection.version
   })).filter(({ name }) => isListed(name))
 
-/** Undefined before language 3. */
-export const buildStatuses = (state: State): ReadonlyArray<BuildStatus> | undefined =>
-  state.language < 3 ? undefined : state.builds.map((build) => statusOf(state, build))
+export const buildStatuses = (state: State): ReadonlyArray<BuildStatus> =>
+  state.builds.map((build) => statusOf(state, build))
 
 const toRefusal = Schema.decodeSync(OperationRefusal)
 

@@ -4,6 +4,7 @@
  */
 import * as Effect from "effect/Effect"
 import { SerialEntry } from "@distri/store/apply/SerialEntry"
+import * as Language from "@distri/store/command/Language"
 import { checkMetadata } from "@distri/store/command/validate"
 import { next } from "@distri/store/value/LogIndex"
 import type { ExternalSlot, SerialOrder } from "../../../log/ExternalDocuments.ts"
@@ -47,7 +48,9 @@ export const make = (
       awaitCommitted: () => thenApplied(external.confirm(), before.index)
     }
   }
-  const { guessesKeys, isOpen, uncommittedChanges } = order
+  const { guessesKeys, uncommittedChanges } = order
+  // A dry run follows the latest language, so its result may only become the state from the floor on.
+  const isOpen = () => replica.current().language >= Language.floor && order.isOpen()
   const awaitSlot: ExternalSlots["awaitSlot"] = (isBulk, hasLoaded) =>
     Effect.map(order.awaitSlot(isBulk, hasLoaded), (slot) => slot && toSlot(slot))
   return { awaitSlot, guessesKeys, isOpen, uncommittedChanges }

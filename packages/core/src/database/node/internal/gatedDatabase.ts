@@ -54,7 +54,6 @@ const decisionsOf = (gate: Gate): Decisions<Service> => {
     },
     transaction: { access: (run) => gatedTransaction<never>(entrance, run), copy: needsNoCopy },
     executeForRemoteCaller: usesDocuments,
-    executeFromAfar: usesDocuments,
     preview: usesDocuments,
     getAll: usesDocuments,
     poll: usesDocuments,

@@ -1,135 +1,98 @@
 /**
- * Keeps commands out of the log that an older node would not understand (WR10). The language is the version
- * of the commands.
+ * Enables a language, the version of the log's commands, before a write needs it. The command `SetLanguage` does that.
  *
- * If every node supports a language, the first write that uses it enables it, by proposing the command
- * `SetLanguage`. Until then, the cloud can roll back to an earlier release, so a write never enables a later
- * language than it uses (WR14).
+ * Every cloud enables `Language.floor` before its first write (WR14). The other nodes are not asked, because the
+ * handshake admits no release without it, whereas a voter that is down could not say so.
+ *
+ * The first write that uses a later language enables it, if every node supports it (WR10). Until then, the cloud can
+ * roll back to the previous release.
  */
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
-import type { Command, Operation } from "@distri/store/command/Command"
-import * as CommandCodec from "@distri/store/command/CommandCodec"
+import * as Semaphore from "effect/Semaphore"
+import * as Hold from "@distri/store/apply/hold"
 import * as Language from "@distri/store/command/Language"
-import type { InvalidCommand } from "@distri/store/command/Refusal"
+import { InvalidCommand } from "@distri/store/command/Refusal"
 import { ReplicatedLog, Unavailable } from "../../../log/ReplicatedLog.ts"
 import type { FunctionHost } from "../FunctionHost.ts"
-import { requiredLanguage, upgradeNeeded } from "../../protocol/internal/language.ts"
-import { mayBeInexact } from "./legacy/language1.ts"
-import { OtherNodes, type OutdatedNode } from "./otherNodes.ts"
-import { type Check, type Proposal, proposeValid, type Single } from "./propose.ts"
+import { OtherNodes } from "./otherNodes.ts"
+import { type Batch, type Check, type Proposal, proposeValid, type Single } from "./propose.ts"
 import type { Replica } from "./replica.ts"
-import { retryTransient } from "./retryPolicy.ts"
+import { type Caller, retryTransient } from "./retryPolicy.ts"
 
 export interface Gate {
   readonly check: Check
-  readonly enable: FunctionHost["enableLanguage"]
+  readonly enableFloor: FunctionHost["enableLanguageFloor"]
 }
 
-/**
- * Enables a language before a write that uses it. If outdated nodes prevent that, the
- * check downgrades the write to language 1, or refuses it if language 1 cannot express it.
- */
 export const make = Effect.fnUntraced(function* (
   append: Single,
   replica: Replica
 ): Effect.fn.Return<Gate, never, ReplicatedLog> {
   const log = yield* ReplicatedLog
   const nodes = yield* OtherNodes
-  const enabled = () => replica.current().language
-  /** Unlike `requiredLanguage`, this is also 2 if language 1 can run the command, but with fewer checks. */
-  const usedBy = ({ language, operation }: Command) =>
-    language === 1 && enabled() === 1 && mayBeInexact(replica.current(), operation) ? 2 : language
+  const isEnabled = (language: number) => replica.current().language >= language
 
-  /**
-   * Enables the highest of the `used` languages that all nodes support. Returns the nodes that prevent the
-   * others.
-   */
-  const tryEnable = Effect.fnUntraced(function* (
-    used: ReadonlyArray<number>,
-    operations: ReadonlyArray<Operation>,
-    timeout: Duration.Duration
-  ) {
-    const outdated = yield* nodes.outdatedFor(Math.max(...used))
-    const supported = Math.min(...outdated.map((node) => node.language))
-    const language = Math.max(...used.filter((each) => each <= supported))
-    if (language > enabled()) {
-      const operation = { _tag: "SetLanguage", language } as const
-      // With "remote", a node without a leader may give up before the timeout (`retryPolicy.ts`).
-      yield* append(operation, { _tag: "System" }, `language/${language}`, timeout, "remote")
-    } else if (operations.some((operation) => requiredLanguage(operation) > enabled())) {
-      // The write is about to be refused with "Nothing was written". But another node may have enabled the
-      // language and run an earlier attempt of this write, so this node first catches up with the log.
-      yield* Effect.flatMap(retryTransient(log.barrier, timeout), replica.awaitApplied)
-    }
-    // A language that is enabled stays usable, whatever a node reports.
-    return outdated.map((node) => ({ ...node, language: Math.max(node.language, enabled()) }))
-  })
-
-  const tryEnableWithin = (
-    used: ReadonlyArray<number>,
-    operations: ReadonlyArray<Operation>,
-    timeoutInput: Duration.Input
-  ) => {
-    const timeout = Duration.fromInputUnsafe(timeoutInput)
-    return tryEnable(used, operations, timeout).pipe(
-      Effect.timeout(timeout),
-      Effect.mapError(toUnavailable),
-      Effect.timed,
-      Effect.map(([elapsed, outdated]) => ({
-        outdated,
-        remaining: Duration.subtract(timeout, elapsed)
-      }))
-    )
+  /** A move holds `SetLanguage` too, so the few writes that it lets pass must do without the floor. */
+  const neededBy = ({ command: { language, operation } }: Proposal) => {
+    const state = replica.current()
+    const passesHold = Hold.isHeld(state) && !Hold.holds(state, operation)
+    return passesHold ? language : Math.max(language, Language.floor)
   }
 
+  // Concurrent writes take turns, so that only the first appends the command.
+  const turn = Semaphore.makeUnsafe(1)
+  const enable = Effect.fnUntraced(function* (
+    language: number,
+    timeout: Duration.Input,
+    caller: Caller
+  ) {
+    if (isEnabled(language)) return
+    const operation = { _tag: "SetLanguage", language } as const
+    yield* append(operation, { _tag: "System" }, `language/${language}`, timeout, caller)
+  }, turn.withPermits(1))
+
+  /** Enables what the batch needs, as far as the nodes support it. Returns the nodes that do not. */
+  const prepare = Effect.fnUntraced(function* ({ caller, proposals, timeout }: Batch) {
+    const language = Math.max(...proposals.map(neededBy))
+    const outdated = language > Language.floor ? yield* nodes.outdatedFor(language) : []
+    yield* enable(outdated.length === 0 ? language : Language.floor, timeout, caller)
+    // Before it answers "Nothing was written", this node catches up with the log. Another node may have enabled the
+    // language, and run an earlier attempt of the write.
+    if (outdated.length > 0)
+      yield* Effect.flatMap(retryTransient(log.barrier, timeout), replica.awaitApplied)
+    return outdated
+  })
+
   return {
-    enable: (language) =>
-      Effect.map(tryEnableWithin([language], [], "5 seconds"), ({ outdated }) =>
-        reasonsOf(outdated, language)
-      ),
+    enableFloor: within(enable(Language.floor, floorTimeout, "remote"), floorTimeout),
     check: {
-      appliesTo: ({ proposals }) => proposals.some(({ command }) => usedBy(command) > enabled()),
-      run: (batch, next) => {
-        const { proposals, timeout } = batch
-        const used = proposals.map(({ command }) => usedBy(command))
-        const operations = proposals.map(({ command }) => command.operation)
-        return Effect.flatMap(
-          tryEnableWithin(used, operations, timeout),
-          ({ remaining, outdated }) =>
-            proposeValid(next, proposals.map(downgradeProposal(outdated)), {
-              ...batch,
-              timeout: remaining
-            })
+      appliesTo: ({ proposals }) => proposals.some((each) => !isEnabled(neededBy(each))),
+      run: Effect.fnUntraced(function* (batch, next) {
+        const [elapsed, outdated] = yield* Effect.timed(within(prepare(batch), batch.timeout))
+        const checked = batch.proposals.map((each) =>
+          outdated.length === 0 || isEnabled(each.command.language)
+            ? Result.succeed(each)
+            : Result.fail(upgradeNeeded(each, outdated))
         )
-      }
+        const timeout = Duration.subtract(Duration.fromInputUnsafe(batch.timeout), elapsed)
+        return yield* proposeValid(next, checked, { ...batch, timeout })
+      })
     }
   }
 })
 
+const floorTimeout = "5 seconds"
+
 /** Even if the outcome of `SetLanguage` is unknown, the caller's write has not started. */
-const toUnavailable = (error: { readonly _tag: string }) =>
-  error instanceof Unavailable ? error : new Unavailable({ reason: "NoLeader" })
+const within = <A, E>(enabling: Effect.Effect<A, E>, timeout: Duration.Input) =>
+  Effect.mapError(Effect.timeout(enabling, timeout), (error) =>
+    error instanceof Unavailable ? error : new Unavailable({ reason: "NoLeader" })
+  )
 
-const reasonsOf = (outdated: ReadonlyArray<OutdatedNode>, language: number) =>
-  outdated.filter((node) => node.language < language).map(({ reason }) => reason)
-
-/** If a node lacks the operation's language, converts it to language 1, or fails if that is impossible. */
-const downgrade = (
-  operation: Operation,
-  outdated: ReadonlyArray<OutdatedNode>
-): Result.Result<Operation, InvalidCommand> => {
-  const language = Language.of(operation)
-  const reasons = reasonsOf(outdated, language)
-  if (reasons.length === 0) return Result.succeed(operation)
-  return requiredLanguage(operation) > 1
-    ? Result.fail(upgradeNeeded(operation, reasons))
-    : Result.succeed(Language.withoutSchemaChecks(operation))
-}
-
-const downgradeProposal = (outdated: ReadonlyArray<OutdatedNode>) => (proposal: Proposal) =>
-  Result.map(downgrade(proposal.command.operation, outdated), (operation): Proposal => {
-    const command = { ...proposal.command, language: Language.of(operation), operation }
-    return { ...proposal, command, data: CommandCodec.encode(command) }
+const upgradeNeeded = ({ command }: Proposal, outdated: ReadonlyArray<string>) =>
+  new InvalidCommand({
+    path: "language",
+    issue: `this write needs language ${command.language} on every node, but ${outdated.join(", ")}. Upgrade or remove these nodes. Nothing was written`
   })

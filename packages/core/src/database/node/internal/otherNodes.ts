@@ -4,17 +4,9 @@ import * as Effect from "effect/Effect"
 import type { Reservation } from "../../protocol/internal/transaction/protocol.ts"
 import type { Amounts, Capacity } from "../pure/Capacity.ts"
 
-/** A node that is not known to support some language. */
-export interface OutdatedNode {
-  /** The highest language that it is known to support. */
-  readonly language: number
-  /** The node's name, and why it supports no more. */
-  readonly reason: string
-}
-
 export interface OtherNodes {
-  /** The nodes, this one included, that keep the cloud from enabling `language`. */
-  readonly outdatedFor: (language: number) => Effect.Effect<ReadonlyArray<OutdatedNode>>
+  /** The nodes, this one included, that keep the cloud from enabling `language`, each with the reason. */
+  readonly outdatedFor: (language: number) => Effect.Effect<ReadonlyArray<string>>
   /**
    * Waits for a transaction's advisory lock (reservation) on the leader. Returns true once it is granted, and
    * false if this node leads or knows no leader, if the call fails, or if the leader changes.

@@ -158,7 +158,7 @@ export class Speculation {
     if (tail === undefined) return undefined
     const branch = (this.#branch = this.#currentBranch() ?? { tail, applied: [], blockedAt: 0 })
     const state = this.#applyUncommitted(branch)
-    if (state === undefined || state.language < 3) return undefined
+    if (state === undefined || state.language < Language.floor) return undefined
     const position = tail.reserve(() => this.#close())
     if (position === undefined) return undefined
     const builder = new SerialEntry(state, position)

@@ -51,7 +51,7 @@ export interface Writes {
   ) => Effect.Effect<ReadonlyArray<Result.Result<Written, WriteError>>, WriteError>
   /** See `FunctionHost`. */
   readonly commit: FunctionHost["commit"]
-  readonly enableLanguage: FunctionHost["enableLanguage"]
+  readonly enableLanguageFloor: FunctionHost["enableLanguageFloor"]
   readonly cascadeGate: Slot
   readonly throttle: Throttle
   /** For remote callers only. */

@@ -27,7 +27,7 @@ export interface Configured {
 }
 
 /**
- * The limits of one node. Without `heapBytes`, they are those of releases up to 0.5.0. `isExternal`: an engine keeps
+ * The limits of one node. Without `heapBytes`, they are fixed. `isExternal`: an engine keeps
  * the documents, so only the resident collections have to fit into the heap.
  */
 export const ofNode = (given: Configured, isExternal: boolean, heapBytes = Infinity): Amounts => {

@@ -1,6 +1,6 @@
 /**
  * Decides from the digests of several nodes whether a replica is right, and which may replace one that is not
- * (DB51, DB53). The nodes that are asked are the *panel*. Those that are down, damaged or of an earlier release
+ * (DB51, DB53). The nodes that are asked are the *panel*. Those that are down or damaged
  * count in its size, and have no vote.
  */
 

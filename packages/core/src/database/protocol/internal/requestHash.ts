@@ -2,7 +2,7 @@
  * Lets an idempotency key recognize the retry of a typed update whose defaults differ between attempts (DB83).
  *
  * The write carries a hash of what the application has requested. The carrier is a constraint that every document
- * meets, so nodes of earlier releases apply the write alike.
+ * meets, so it does not change what the write does.
  */
 import type { Operation, Update, UserOperation } from "@distri/store/command/Command"
 import * as Validate from "@distri/store/command/validate"
@@ -20,7 +20,7 @@ export const requestHashOf = (write: Operation): string | undefined => {
 }
 
 /** An update that matches nothing. */
-export const noUpdate = (collection: string) =>
+const noUpdate = (collection: string) =>
   ({ _tag: "UpdateDocuments", collection, filter: { _id: { $in: [] } }, set: {} }) as const
 
 /** Keeps a hash that `write` already has. */

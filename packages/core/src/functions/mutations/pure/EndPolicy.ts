@@ -41,7 +41,7 @@ export interface Facts {
   /** The run has read a page that could be shorter (FN28). */
   readonly hasPages: boolean
   readonly hasWrites: boolean
-  /** The cloud has the collections and the language that the transaction needs. */
+  /** The cloud has the collections that the transaction needs. */
   readonly canCommit: boolean
   /** The transaction may join a serial entry. */
   readonly canAppend: boolean

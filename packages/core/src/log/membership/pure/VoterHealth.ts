@@ -25,7 +25,7 @@ export interface Voter {
   readonly id: IncarnationId
   /** Whether it is connected, replies, and has stored all but the most recent entries. */
   readonly keepsUp: boolean
-  /** Undefined if it has not told this leader, as a node of an earlier release never does. */
+  /** Undefined if it has not told this leader. */
   readonly disk: DiskState | undefined
 }
 

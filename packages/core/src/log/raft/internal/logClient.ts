@@ -53,7 +53,7 @@ export interface LogClient {
     data: Uint8Array,
     options: { readonly id: string; readonly deadline: Duration.Input }
   ) => Effect.Effect<LogIndex, AppendError>
-  /** Like `append`, with one request. A leader of release 0.2.0 refuses each entry as `Unavailable`. */
+  /** Like `append`, with one request. */
   readonly appendAll: (
     target: Target,
     entries: ReadonlyArray<{ readonly id: string; readonly data: Uint8Array }>,

@@ -23,21 +23,16 @@ import { Overloaded } from "../../../../rpc/RpcError.ts"
 import type { WriteError } from "../../../protocol/DatabaseError.ts"
 import type { Found, WriteOptions } from "../../../protocol/Documents.ts"
 import { TransactionTimedOut } from "../../../collection/Transaction.ts"
-import { isLanguageTooOld } from "../../../protocol/internal/language.ts"
 import { tryReplace } from "../../../collection/internal/migration.ts"
 import { pickDefined } from "../../../protocol/internal/pickDefined.ts"
 import { refuse } from "../../../protocol/internal/refusals.ts"
-import { noUpdate, withRequestHash } from "../../../protocol/internal/requestHash.ts"
+import { withRequestHash } from "../../../protocol/internal/requestHash.ts"
 import { completionOf, isDependent } from "../../../collection/internal/defaults/completeUpdate.ts"
 import { withIds } from "../withIds.ts"
 import * as Attempts from "./attempts.ts"
 import { hasChecks } from "./checkedBatch.ts"
 import { asGiven, inBatch, resolveWrite, translator } from "./dependentWrites.ts"
-import {
-  type Backend,
-  isFromGateway,
-  keysOf
-} from "../../../protocol/internal/transaction/protocol.ts"
+import { type Backend, keysOf } from "../../../protocol/internal/transaction/protocol.ts"
 import {
   findDefaults,
   guarded,
@@ -89,7 +84,6 @@ export const isNeededFor = (write: UserOperation): boolean =>
  * commits with the preview's hash. Special cases:
  *
  * - A document has an earlier schema: the attempt upgrades it, and fails with a conflict to be retried.
- * - The cloud's language has no previews: the write is committed without validation.
  * - The outcome is invalid, but the write has an idempotency key: an earlier call with that key may have
  *   succeeded, and then its stored result is returned.
  */
@@ -161,7 +155,7 @@ const executorOf = <E>(
   if (!needsHash) return execute
   const given = asGiven(write)
   const hash = String(Validate.fingerprint(given))
-  // An earlier release has sent the write as given, with or without its guard. A used key applies nothing.
+  // A stored key of release 0.4.0 or earlier has the write as given, with or without its guard. A used key applies nothing.
   return (sent, timeout) =>
     [given, guarded(given)].reduce(
       (sending, form) =>
@@ -219,17 +213,11 @@ const prepareWithReads = Effect.fnUntraced(function* <E>(
   if (outcome._tag === "Success") {
     const { translate, write: resolved } = outcome.success
     const commit = hasValidator(write)
-      ? yield* prepareValidated(call, resolved, preview, resolved !== write)
+      ? yield* prepareValidated(call, resolved, preview)
       : commitOf(call, resolved)
     return (timeout) => translate(commit(timeout))
   }
   const { failure } = outcome
-  // Without its defaults, an upsert would store wrong values.
-  if (
-    isLanguageTooOld(failure) &&
-    !operationsOf(write).some((each) => "upsert" in each && each.upsert)
-  )
-    return commitOf(call, write)
   if (!isRefusal(failure) || call.idempotencyKey === undefined) return yield* Effect.fail(failure)
   return (timeout) =>
     Effect.mapError(translator(write)(commitOf(call, write, noMatchHash)(timeout)), (error) =>
@@ -240,19 +228,15 @@ const prepareWithReads = Effect.fnUntraced(function* <E>(
 const prepareValidated = Effect.fnUntraced(function* <E>(
   call: Call<E>,
   write: UserOperation,
-  preview: Attempts.Preview<E>,
-  isResolved = false
+  preview: Attempts.Preview<E>
 ): Prepared<E> {
   const outcome = yield* Effect.result(preview({ write }))
   if (outcome._tag === "Failure") {
-    if (isLanguageTooOld(outcome.failure)) return commitOf(call, write)
     // The preview's refusal is not final: the write may be a retry, or a document may have expired.
     return isRefusal(outcome.failure)
       ? commitOf(call, write, noMatchHash)
       : yield* Effect.fail(outcome.failure)
   }
-  if (isResolved && "filter" in write && isFromGateway(outcome.success))
-    yield* refuseOldGateway(call.backend, write.collection)
   const validation = yield* Effect.result(validate(write, outcome.success))
   if (validation._tag === "Success") return commitOf(call, write, outcome.success.hash)
   if (call.idempotencyKey === undefined) return yield* Effect.fail(validation.failure)
@@ -261,19 +245,6 @@ const prepareValidated = Effect.fnUntraced(function* <E>(
       isConflict(error) ? validation.failure : error
     )
 })
-
-/** A gateway of 0.4.0 drops `previewed`, so it would store values that were computed for an outdated document. */
-const refuseOldGateway = <E>(backend: Backend<E>, collection: string) =>
-  backend.execute(withRequestHash({ ...noUpdate(collection), previewed: noMatchHash }, "")).pipe(
-    Effect.andThen(
-      refuse({
-        _tag: "InvalidCommand",
-        path: "",
-        issue: "upgrade the gateway for defaults in an update by filter"
-      })
-    ),
-    Effect.catchIf(isConflict, () => Effect.void)
-  )
 
 type Sending<A, E> = Effect.Effect<A, WriteError | TransactionTimedOut | E>
 
@@ -286,11 +257,7 @@ const sendWithDefaults = <E>(
 ): Sending<Written, E> => {
   // An earlier call with this key may have had no guard.
   const sendGuarded = (left?: Duration.Duration): Sending<Written, E> =>
-    Effect.catchIf(
-      send(guarded(write), left),
-      (error): boolean => isLanguageTooOld(error) || isKeyReused(error),
-      () => send(write, left)
-    )
+    Effect.catchIf(send(guarded(write), left), isKeyReused, () => send(write, left))
   const afterDefaults = (retries = 2): Sending<Written, E> =>
     Effect.flatMap(store(), (left) =>
       sendGuarded(left).pipe(
@@ -321,8 +288,7 @@ const explained = <E>(write: UserOperation, error: E): E => {
 }
 
 /**
- * Moves each `ifRev` of `write` past the revision that this causes. Its commit only returns the time that is left. A
- * cloud without previews gets the write as it is.
+ * Moves each `ifRev` of `write` past the revision that this causes. Its commit only returns the time that is left.
  */
 const storeDefaults = <E>(
   backend: Backend<E>,
@@ -349,7 +315,6 @@ const storeDefaults = <E>(
   return Effect.forEach(operationsOf(write), (each) => findDefaults(each, find), together).pipe(
     Effect.flatMap((all) => Effect.forEach(all.flat(), store, together)),
     Effect.flatMap((stored) => (stored.includes(false) ? refuse(conflict) : Effect.void)),
-    Effect.catchIf(isLanguageTooOld, () => Effect.void),
     Effect.as((left: Duration.Duration) => Effect.succeed(left))
   )
 }

@@ -128,7 +128,7 @@ const makeFetchState = Effect.gen(function* () {
     const source = candidates[attempt % candidates.length]
     if (source === undefined)
       return yield* Effect.fail(
-        `No other node has a replica that is beyond doubt: start the nodes that are down, and upgrade those of release 0.1.0. ${restartAdvice}`
+        `No other node has a replica that is beyond doubt: start the nodes that are down. ${restartAdvice}`
       )
     const id = `repair/${self}/${clock.currentTimeNanosUnsafe()}`
     return yield* log.append(harmlessEntry(), { id }).pipe(

@@ -3,7 +3,6 @@ import type * as Duration from "effect/Duration"
 import type * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import { Read, UserOperation } from "@distri/store/command/Command"
-import * as Language from "@distri/store/command/Language"
 import { Preview } from "@distri/store/command/Result"
 import type { WriteError } from "../../DatabaseError.ts"
 import type { Documents } from "../../Documents.ts"
@@ -26,20 +25,6 @@ export const PreviewRequest = Schema.Struct({
 })
 export type PreviewRequest = typeof PreviewRequest.Type
 
-/** The request as the commit of a transaction, which needs the same language. */
-export const asCommit = ({ read, write }: PreviewRequest): UserOperation => ({
-  _tag: "Batch",
-  operations: write === undefined ? [] : write._tag === "Batch" ? write.operations : [write],
-  reads: read === undefined ? [] : [{ ...read, position: 0, hash: 0 }]
-})
-
-/** The lowest language that can express the request: at least 2, which has transactions. */
-export const languageOfPreview = (request: PreviewRequest): number =>
-  Math.max(
-    Language.of(asCommit(request)),
-    request.write === undefined ? 1 : Language.of(request.write)
-  )
-
 export const PreviewReply = Schema.Struct({ ...Preview.fields, snapshot: SnapshotRef })
 export type PreviewReply = typeof PreviewReply.Type
 
@@ -49,8 +34,7 @@ export const keysMax = 32
 export const leaseMaxMs = 5000
 
 /**
- * Begins the name of a shared reservation, which does not wait for other shared ones. Part of the wire. Release 0.5.0
- * treats it as exclusive.
+ * Begins the name of a shared reservation, which does not wait for other shared ones. Part of the wire.
  */
 export const sharedPrefix = "shared/"
 
