@@ -6,7 +6,7 @@ import { simulated } from "../../harness/simulated.ts"
 import { tagged } from "../../harness/tags.ts"
 import { checkpoint } from "../src/index.ts"
 import { type Commit, intercept, noReply } from "./commits.ts"
-import { inJob, inMessage, inOldWorkflow, inWorkflow, type Place } from "./places.ts"
+import { inJob, inMessage, inWorkflow, type Place } from "./places.ts"
 import { failureOf, makeCloud, Notes, written } from "./runners.ts"
 import { until } from "./withMutations.ts"
 
@@ -19,13 +19,13 @@ const inActivityOf = (place: Place): Place => ({
 
 const note = (text: string) => checkpoint(db(Notes).add({ text }))
 
-for (const place of [inJob, inMessage, inActivityOf(inWorkflow), inActivityOf(inOldWorkflow)]) {
-  const { language, name } = place
+for (const place of [inJob, inMessage, inActivityOf(inWorkflow)]) {
+  const { name } = place
   const test = tagged(place.tags ?? [], simulated)
 
   test(`[WF86] a checkpoint of ${name} commits once, and returns the result of that run`, () =>
     Effect.gen(function* () {
-      const { deploy, run } = yield* makeCloud({ language })
+      const { deploy, run } = yield* makeCloud()
       const [held, commits, seen] = [
         new Map<string, Commit>(),
         [] as Array<string>,
@@ -58,7 +58,7 @@ for (const place of [inJob, inMessage, inActivityOf(inWorkflow), inActivityOf(in
 
   test(`[WF86] a checkpoint is refused once another runner has ${name}`, () =>
     Effect.gen(function* () {
-      const { crash, deploy, run } = yield* makeCloud({ language })
+      const { crash, deploy, run } = yield* makeCloud()
       const hasMoved = Latch.makeUnsafe()
       let held: Commit | undefined
       let work: Effect.Effect<unknown, unknown, any> = note("first runner")

@@ -1,12 +1,10 @@
 /** The guards of workflows, where they meet each other and the rarer features of Effect. */
 import { Client, Database, SteerRun } from "@distri/core"
-import { assert, it } from "@effect/vitest"
+import { assert } from "@effect/vitest"
 import { Cause, Effect, Exit, Layer, Schedule, Schema, Stream } from "effect"
 import { ClusterSchema, Entity } from "effect/cluster"
 import { Rpc } from "effect/rpc"
 import { Activity, DurableClock, DurableDeferred, Workflow } from "effect/workflow"
-import { entityOfRun } from "../src/internal/storage/envelopes.ts"
-import { RunTable } from "../src/internal/legacy/runTable.ts"
 import { simulated } from "../../harness/simulated.ts"
 import { long } from "../../harness/tags.ts"
 import type { ClusterDistri } from "../src/index.ts"
@@ -293,16 +291,6 @@ simulated.each(["race", "concurrent"])(
       assert.deepEqual(yield* run(written), kind === "race" ? [] : ["other"])
     })
 )
-
-it("[WF10] the test for replays holds while the table is loaded anew", () => {
-  const table = new RunTable()
-  const entity = entityOfRun("Flow", "a")
-  const envelope = JSON.stringify({ tag: "run", address: { entityId: "a" }, payload: {} })
-  table.put({ _id: "1", entity, entityType: "Workflow/Flow", envelope } as never, "suspended")
-  const mayBeSentAgain = table.replayTest()
-  table.clear()
-  assert.isTrue(mayBeSentAgain(entity, 0))
-})
 
 simulated("[WF18] a run that is cancelled, deleted and started again is not cancelled", () =>
   Effect.gen(function* () {

@@ -1,15 +1,14 @@
 import { Database } from "@distri/core"
 import { assert } from "@effect/vitest"
-import { Effect, Fiber, Layer, Schema } from "effect"
-import { PersistedQueue } from "effect/persistence"
+import { Effect, Schema } from "effect"
 import { simulated } from "../../harness/simulated.ts"
 import { Jobs } from "../src/internal/storage/collections.ts"
 import { hashOf } from "../src/internal/storage/envelopes.ts"
 import { Mails, untilJobs } from "./jobs.ts"
 import { makeCloud } from "./runners.ts"
 
-/** The write with which release 0.1.0 offers a job. `later` has the fields that later releases add. */
-const offerAsBefore = (name: string, id: string, element: string, later = {}) => {
+/** Stores a job as release 0.1.0 did. `later` has the fields that later releases add. */
+const offerAsBefore = (name: string, id: string, element: string, later: object) => {
   const { collection } = Jobs
   const [_id, queue, item] = [hashOf(name, id), hashOf(name), JSON.stringify({ id, element })]
   const document = { _id, queue, name, item, state: "pending", attempts: 0, position: 1, run: null }
@@ -23,18 +22,6 @@ const offerAsBefore = (name: string, id: string, element: string, later = {}) =>
     })
   )
 }
-
-simulated("[WF48] a worker that waits gets a job that a node of 0.1.0 offers", () =>
-  Effect.gen(function* () {
-    const { deploy, run } = yield* makeCloud()
-    yield* deploy(Layer.empty)
-    const mails = yield* run(PersistedQueue.make({ name: "mails", schema: Schema.String }))
-    const worker = yield* Effect.forkChild(run(mails.take(Effect.succeed)))
-    yield* Effect.sleep("1 second")
-    yield* run(offerAsBefore("mails", "first", "hello"))
-    assert.equal(yield* Effect.timeout(Fiber.join(worker), "1 second"), "hello")
-  })
-)
 
 simulated("[WF90] a job that 0.4.0 has stored keeps its key and its worker", () =>
   Effect.gen(function* () {

@@ -76,22 +76,16 @@ const offersOf = (id: string) => [
   inActivity("b")
 ]
 
-for (const [engine, setup] of Object.entries({
-  journal: {},
-  "old language": { language: 3 }
-} as const))
-  onPostgres(simulated)(
-    `[WF22] a workflow offers in a step or with an id, and else is refused: ${engine}`,
-    () =>
-      Effect.gen(function* () {
-        const { deploy, run } = yield* makeCloud(setup)
-        yield* deploy(Flow.toLayer(({ id }) => Effect.all(offersOf(id), { discard: true })))
-        yield* run(Flow.execute({ id: "one" }))
-        assert.match(yield* failureOf(run(Flow.execute({ id: "bare" }))), /each replay.*in a step/)
-        const { queues } = yield* run(summary)
-        assert.equal(queues[0]!.jobs.pending, 3)
-      })
-  )
+onPostgres(simulated)("[WF22] a workflow offers in a step or with an id, and else is refused", () =>
+  Effect.gen(function* () {
+    const { deploy, run } = yield* makeCloud()
+    yield* deploy(Flow.toLayer(({ id }) => Effect.all(offersOf(id), { discard: true })))
+    yield* run(Flow.execute({ id: "one" }))
+    assert.match(yield* failureOf(run(Flow.execute({ id: "bare" }))), /each replay.*in a step/)
+    const { queues } = yield* run(summary)
+    assert.equal(queues[0]!.jobs.pending, 3)
+  })
+)
 
 onPostgres(simulated)("[WF22] a run that is deleted and started again offers its jobs again", () =>
   Effect.gen(function* () {

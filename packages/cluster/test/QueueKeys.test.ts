@@ -141,12 +141,12 @@ onPostgres(simulated)(
     })
 )
 
-simulated("[WF29] keys work in language 2, and a worker of 0.1.0 keeps their order", () =>
+simulated("[WF29] a line gets its next head when any write ends the previous one", () =>
   Effect.gen(function* () {
-    const { deploy, run } = yield* makeCloud({ language: 3 })
+    const { deploy, run } = yield* makeCloud()
     yield* deploy(Layer.empty)
     yield* run(offerInLine("a", "b", "c"))
-    const { documents, host } = yield* run(Effect.service(Database))
+    const { documents } = yield* run(Effect.service(Database))
     /** It takes what is pending, and completes it without a look at `key`. */
     const takeAll = documents.execute({
       _tag: "UpdateDocuments",
@@ -161,7 +161,6 @@ simulated("[WF29] keys work in language 2, and a worker of 0.1.0 keeps their ord
       const ids = found!.map(({ document }) => JSON.parse(document["item"] as string).id)
       assert.deepEqual(ids, [id])
     }
-    assert.equal(host!.current().language, 2)
   })
 )
 

@@ -11,16 +11,14 @@ const passes = Effect.fnUntraced(function* (seed: number) {
 })
 
 it.effect("[WF60] runs end right while nodes fail", () => passes(3))
-it.effect("[WF60] runs end right through the switch of engines", () => passes(5))
+it.effect("[WF60] runs end right through a deploy", () => passes(5))
 it.effect("[WF14] a worker that is cut off does not run its block again", () => passes(103))
 
 /** With what the check says, and a seed to try first. A change of the code may move it to another seed. */
 const planted: Record<WorkflowBug, readonly [RegExp, number]> = {
   claimFromLiveOwner: [/whose lease is live/, 4],
   claimWithoutJournal: [/runs again/, 4],
-  claimOutlastsLease: [/no answer|does not end/, 9],
-  moveWithoutResults: [/runs again/, 10],
-  moveWithoutSignals: [/has given|no answer|does not end/, 10]
+  claimOutlastsLease: [/no answer|does not end/, 9]
 }
 
 for (const [bug, [finding, from]] of Object.entries(planted))

@@ -30,12 +30,8 @@ const inRace = (effect: Wait) =>
   })
 
 /** Starts a run, and redeploys after 2 s. The workflow stops before the entity. */
-const redeploy = Effect.fnUntraced(function* (
-  body: Body,
-  options: { readonly language?: 3 | undefined; readonly cancels?: boolean } = {}
-) {
+const redeploy = Effect.fnUntraced(function* (body: Body, { cancels = false } = {}) {
   const { deploy, logs, run } = yield* makeCloud({
-    language: options.language,
     options: { sharding: { shardsPerGroup: 3, entityTerminationTimeout: "3 seconds" } }
   })
   const child = Child.toLayer(() =>
@@ -45,7 +41,7 @@ const redeploy = Effect.fnUntraced(function* (
   yield* deploy(program)
   const id = yield* run(Flow.execute(payload, { discard: true }))
   yield* Effect.sleep("1 second")
-  if (options.cancels === true) yield* run(Flow.interrupt(id))
+  if (cancels) yield* run(Flow.interrupt(id))
   yield* Effect.sleep("1 second")
   const [stop] = yield* Effect.timed(deploy(program))
   const notes = (state: string) =>
@@ -64,25 +60,22 @@ for (const [where, wait] of [
     })
   )
 
-for (const language of [undefined, 3] as const)
-  for (const end of ["failed", "cancelled"] as const)
-    long(simulated)(
-      `[WF107] a compensation of a ${end} run awaits an entity across a stop, in language ${language ?? 4}`,
-      () =>
-        Effect.gen(function* () {
-          const body = Effect.all([
-            undo(step("release")),
-            undo(Effect.andThen(ring, step("after"))),
-            end === "failed" ? decline : nap(3_600_000)
-          ])
-          const cancels = end === "cancelled"
-          const { early, notes, stopMs } = yield* redeploy(body, { language, cancels })
-          // The entity takes its timeout to stop. On Effect's engine, so does the run.
-          assert.isBelow(stopMs, language === 3 ? 7000 : 4000)
-          assert.deepEqual(early, [])
-          assert.deepEqual(yield* notes(end), ["after", "release", "ring"])
-        })
-    )
+for (const end of ["failed", "cancelled"] as const)
+  long(simulated)(`[WF107] a compensation of a ${end} run awaits an entity across a stop`, () =>
+    Effect.gen(function* () {
+      const body = Effect.all([
+        undo(step("release")),
+        undo(Effect.andThen(ring, step("after"))),
+        end === "failed" ? decline : nap(3_600_000)
+      ])
+      const cancels = end === "cancelled"
+      const { early, notes, stopMs } = yield* redeploy(body, { cancels })
+      // The entity takes its timeout to stop.
+      assert.isBelow(stopMs, 4000)
+      assert.deepEqual(early, [])
+      assert.deepEqual(yield* notes(end), ["after", "release", "ring"])
+    })
+  )
 
 long(simulated)("[WF107] a compensation awaits a running child across a stop", () =>
   Effect.gen(function* () {

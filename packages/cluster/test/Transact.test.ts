@@ -7,16 +7,7 @@ import { long, onPostgres, tagged } from "../../harness/tags.ts"
 import { CronJob, transact } from "../src/index.ts"
 import { eventually } from "./cloud.ts"
 import { type Commit, intercept, noReply } from "./commits.ts"
-import {
-  inCronRun,
-  inJob,
-  inOldWorkflow,
-  inWorkflow,
-  type Place,
-  places,
-  Tasks,
-  type Work
-} from "./places.ts"
+import { inCronRun, inJob, inWorkflow, type Place, places, Tasks, type Work } from "./places.ts"
 import {
   failureOf,
   Flow,
@@ -42,7 +33,7 @@ const until = (holds: () => boolean) => eventually(Effect.void, holds)
 
 /** Runs `work` in `place` to its end, and returns its result. */
 const resultIn = Effect.fnUntraced(function* <A>(place: Place, work: Effect.Effect<A, any, any>) {
-  const { deploy, run } = yield* makeCloud({ language: place.language })
+  const { deploy, run } = yield* makeCloud()
   const results: Array<A> = []
   yield* deploy(place.layer(Effect.map(work, (result) => results.push(result))))
   yield* Effect.andThen(
@@ -60,7 +51,7 @@ const inSlowCronRun = {
 } as unknown as Place
 
 for (const place of places) {
-  const { language, name } = place
+  const { name } = place
   const test = tagged(place.tags ?? [], simulated)
   const testOnPostgres = [inWorkflow, inJob, inCronRun].includes(place) ? onPostgres(test) : test
   // Only the end of its lease frees the job of a crashed runner.
@@ -70,7 +61,7 @@ for (const place of places) {
     `[WF30] after a crash, the blocks of ${name} get their first results and errors`,
     () =>
       Effect.gen(function* () {
-        const { crash, deploy, run } = yield* makeCloud({ language })
+        const { crash, deploy, run } = yield* makeCloud()
         const seen: Array<unknown> = []
         const count = transact(
           "count",
@@ -106,7 +97,7 @@ for (const place of places) {
 
   long(simulated)(`[WF12] ${name} waits for a release that can read the result of its block`, () =>
     Effect.gen(function* () {
-      const { crash, deploy, logs, run } = yield* makeCloud({ language })
+      const { crash, deploy, logs, run } = yield* makeCloud()
       const seen: Array<unknown> = []
       let success: Schema.Top = Schema.Int
       const work = Effect.gen(function* () {
@@ -129,7 +120,7 @@ for (const place of places) {
     `[WF30] a block of ${name} writes once if its reply is lost, or its commit late`,
     () =>
       Effect.gen(function* () {
-        const { deploy, run } = yield* makeCloud({ language })
+        const { deploy, run } = yield* makeCloud()
         const held = new Map<string, Commit>()
         const send = (commit: Commit, text: string) => {
           const [fault] = /lost|late/.exec(/"text":"\w+"/.exec(text)?.[0] ?? "") ?? []
@@ -149,7 +140,7 @@ for (const place of places) {
 
   testOnPostgres(`[WF30] a block's commit is refused once another runner has ${name}`, () =>
     Effect.gen(function* () {
-      const { crash, deploy, run } = yield* makeCloud({ language })
+      const { crash, deploy, run } = yield* makeCloud()
       const [hasMoved, mayGoOn] = [Latch.makeUnsafe(), Latch.makeUnsafe()]
       let held: Commit | undefined
       const send = (commit: Commit) => {
@@ -229,71 +220,66 @@ onPostgres(simulated)(
     })
 )
 
-for (const place of [inWorkflow, inOldWorkflow]) {
-  const { language, name } = place
-  const test = tagged(place.tags ?? [], simulated)
-  const testOnPostgres = place === inWorkflow ? onPostgres(test) : test
+onPostgres(simulated)("[WF31] a block compensates a workflow that is cancelled", () =>
+  Effect.gen(function* () {
+    const { deploy, run } = yield* makeCloud()
+    const pay = Flow.withCompensation(note("paid"), () => note("refunded"))
+    yield* deploy(inWorkflow.layer(Effect.all([pay, nap(3_600_000), note("shipped")])))
+    yield* Effect.andThen(run(inWorkflow.start), run(untilState("a", "suspended")))
+    yield* run(
+      Client.use(({ call }) => call(SteerRun, { workflow: "Flow", id: "a", action: "cancel" }))
+    )
+    yield* run(untilState("a", "cancelled"))
+    assert.deepEqual(yield* run(written), ["paid", "refunded"])
+  })
+)
 
-  testOnPostgres(`[WF31] a block compensates ${name} that is cancelled`, () =>
+onPostgres(simulated)(
+  "[WF31] an operator's retry of a workflow repeats only the block that has failed",
+  () =>
     Effect.gen(function* () {
-      const { deploy, run } = yield* makeCloud({ language })
-      const pay = Flow.withCompensation(note("paid"), () => note("refunded"))
-      yield* deploy(place.layer(Effect.all([pay, nap(3_600_000), note("shipped")])))
-      yield* Effect.andThen(run(place.start), run(untilState("a", "suspended")))
+      const { deploy, run } = yield* makeCloud()
+      let isMended = false
+      const ship = transact(
+        "ship",
+        function* () {
+          if (!isMended) return yield* Effect.fail("no truck")
+          yield* db(Notes).add({ text: "shipped" })
+        },
+        { error: Schema.String }
+      )
+      yield* deploy(Flow.toLayer(() => Effect.andThen(note("paid"), ship)))
+      yield* Effect.andThen(run(inWorkflow.start), run(untilState("a", "failed")))
+      isMended = true
       yield* run(
-        Client.use(({ call }) => call(SteerRun, { workflow: "Flow", id: "a", action: "cancel" }))
+        Client.use(({ call }) => call(SteerRun, { workflow: "Flow", id: "a", action: "retry" }))
       )
-      yield* run(untilState("a", "cancelled"))
-      assert.deepEqual(yield* run(written), ["paid", "refunded"])
+      yield* run(Flow.execute({ id: "a" }))
+      assert.deepEqual(yield* run(written), ["paid", "shipped"])
     })
-  )
+)
 
-  testOnPostgres(
-    `[WF31] an operator's retry of ${name} repeats only the block that has failed`,
-    () =>
-      Effect.gen(function* () {
-        const { deploy, run } = yield* makeCloud({ language })
-        let isMended = false
-        const ship = transact(
-          "ship",
-          function* () {
-            if (!isMended) return yield* Effect.fail("no truck")
-            yield* db(Notes).add({ text: "shipped" })
-          },
-          { error: Schema.String }
-        )
-        yield* deploy(Flow.toLayer(() => Effect.andThen(note("paid"), ship)))
-        yield* Effect.andThen(run(place.start), run(untilState("a", "failed")))
-        isMended = true
-        yield* run(
-          Client.use(({ call }) => call(SteerRun, { workflow: "Flow", id: "a", action: "retry" }))
-        )
-        yield* run(Flow.execute({ id: "a" }))
-        assert.deepEqual(yield* run(written), ["paid", "shipped"])
-      })
-  )
-
-  test(`[WF33] in ${name}, a slip with a block names its cure`, () =>
-    Effect.gen(function* () {
-      const unnamed = transact(() => Effect.void)
-      const slips = [
-        Effect.all([note("twice"), note("twice")]),
-        Effect.all([unnamed, unnamed]),
-        Activity.make({ name: "outer", execute: note("inner") }),
-        after("with a step", step("inside")),
-        after("with a sleep", nap(10))
-      ]
-      const { notes, result } = yield* resultIn(
-        place,
-        Effect.forEach(slips as Array<Work>, failureOf)
-      )
-      assert.match(result[0]!, /uses the step name "twice" twice.*give each its own name/)
-      assert.match(result[1]!, /two blocks of transact without a name.*name them/)
-      assert.match(result[2]!, /refused inside an activity.*call it next/)
-      for (const text of result.slice(3)) assert.match(text, /has no step, sleep.*before or after/)
-      assert.deepEqual(notes, ["twice"])
-    }))
-}
+simulated("[WF33] in a workflow, a slip with a block names its cure", () =>
+  Effect.gen(function* () {
+    const unnamed = transact(() => Effect.void)
+    const slips = [
+      Effect.all([note("twice"), note("twice")]),
+      Effect.all([unnamed, unnamed]),
+      Activity.make({ name: "outer", execute: note("inner") }),
+      after("with a step", step("inside")),
+      after("with a sleep", nap(10))
+    ]
+    const { notes, result } = yield* resultIn(
+      inWorkflow,
+      Effect.forEach(slips as Array<Work>, failureOf)
+    )
+    assert.match(result[0]!, /uses the step name "twice" twice.*give each its own name/)
+    assert.match(result[1]!, /two blocks of transact without a name.*name them/)
+    assert.match(result[2]!, /refused inside an activity.*call it next/)
+    for (const text of result.slice(3)) assert.match(text, /has no step, sleep.*before or after/)
+    assert.deepEqual(notes, ["twice"])
+  })
+)
 
 onPostgres(simulated)("[WF32] receipts go with their job, and blocks in a row share one key", () =>
   Effect.gen(function* () {

@@ -20,7 +20,7 @@ const escalate = Client.use(({ call }) => call(Escalate, undefined)).pipe(
 /** Calls `Escalate` in `place`. `own` is what the program provides beside the runner. */
 const callIn = Effect.fnUntraced(function* <E, R>(place: Place, own: Layer.Layer<never, E, R>) {
   const outcomes: Array<string> = []
-  const options = { listen, language: place.language, database: "nodes" } as const
+  const options = { listen, database: "nodes" } as const
   const node = yield* place
     .layer(Effect.map(escalate, (outcome) => outcomes.push(outcome)))
     .pipe(

@@ -123,13 +123,12 @@ simulated.each([0.1, 0.8, 2, 60])(
     })
 )
 
-for (const setup of [{ nodes: 3 }, { language: 3 }] as const)
-  simulated(`[PG110] work goes on after a short hold, with ${JSON.stringify(setup)}`, () =>
-    Effect.gen(function* () {
-      const { deploy, run } = yield* makeCloud({ ...setup, options })
-      yield* deploy(program(1000))
-      yield* Effect.sleep("3 seconds")
-      yield* run(Effect.andThen(submit, Effect.delay(hold, 300)))
-      yield* run(Effect.andThen(Effect.delay(cancel, 1200), allHaveRun))
-    })
-  )
+simulated("[PG110] work on three nodes goes on after a short hold", () =>
+  Effect.gen(function* () {
+    const { deploy, run } = yield* makeCloud({ nodes: 3, options })
+    yield* deploy(program(1000))
+    yield* Effect.sleep("3 seconds")
+    yield* run(Effect.andThen(submit, Effect.delay(hold, 300)))
+    yield* run(Effect.andThen(Effect.delay(cancel, 1200), allHaveRun))
+  })
+)

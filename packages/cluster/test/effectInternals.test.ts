@@ -9,10 +9,7 @@ it("[OP4] the installed Effect passes the probes of a runner, which a simulation
   assert.deepEqual(platformUsesOf(makeEffectCheck("test", probes)), [])
 })
 
-it("Effect's own workflow engine has the names that earlier releases have stored", () => {
+it("Effect cancels a run with the signal that earlier releases have stored", () => {
   const file = new URL(import.meta.resolve("effect/cluster/ClusterWorkflowEngine"))
-  const source = readFileSync(file, "utf8")
-  const { interruptSignal, parentKey, timerType, workflowPrefix } = Internals
-  for (const name of [interruptSignal, parentKey, timerType]) assert.include(source, `"${name}"`)
-  assert.include(source, `Entity.make(\`${workflowPrefix}$`)
+  assert.include(readFileSync(file, "utf8"), `"${Internals.interruptSignal}"`)
 })

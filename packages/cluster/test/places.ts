@@ -11,8 +11,6 @@ export type Work = Effect.Effect<unknown, unknown, any>
 export interface Place {
   readonly name: string
   readonly tags?: ReadonlyArray<Tag>
-  /** The option of the nodes. */
-  readonly language?: 3
   readonly layer: (work: Work) => Layer.Layer<never>
   readonly start: Effect.Effect<unknown, unknown>
 }
@@ -30,13 +28,6 @@ export const inWorkflow = {
   layer: (work: Work) => Flow.toLayer(handlerOf(work)),
   start: Flow.execute({ id: "a" }, { discard: true })
 } as unknown as Place
-
-export const inOldWorkflow: Place = {
-  ...inWorkflow,
-  name: "a workflow of language 3",
-  tags: ["long"],
-  language: 3
-}
 
 export const inJob = {
   name: "a job",
@@ -64,4 +55,4 @@ export const inCronRun = {
   start: Effect.void
 } as unknown as Place
 
-export const places = [inWorkflow, inOldWorkflow, inJob, inCronRun, inMessage]
+export const places = [inWorkflow, inJob, inCronRun, inMessage]

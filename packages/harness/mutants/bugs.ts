@@ -391,7 +391,7 @@ export const pageBugs = {
   ])
 }
 
-/** In the claims of runs, and in their move from Effect's engine. `cluster/test/simulation` finds them. */
+/** In the claims of runs. `cluster/test/simulation` finds them. */
 export const workflowBugs = {
   /** The owner of a shard takes a run from a node whose lease is live. */
   claimFromLiveOwner: bug("WF71", [
@@ -410,15 +410,17 @@ export const workflowBugs = {
     "cluster/src/internal/workflows/pure/Claim.ts",
     "if (!view.ownsShard) return false",
     "if (!view.ownsShard || claim !== null) return false"
-  ]),
+  ])
+}
+
+const conversion = "cluster/src/internal/runImport/conversion.ts"
+
+/** In the import of old workflow runs. `cluster/test/import/simulation.ts` finds them. */
+export const runImportBugs = {
   /** A run moves to the journal without the results of its activities. */
-  moveWithoutResults: bug("WF42", [
-    "cluster/src/internal/legacy/conversion.ts",
-    "[...activities, ",
-    "["
-  ]),
+  moveWithoutResults: bug("WF42", [conversion, "[...activities, ", "["]),
   /** A run moves without the signals that it has got. */
-  moveWithoutSignals: bug("WF42", ["cluster/src/internal/legacy/conversion.ts", "...signals, ", ""])
+  moveWithoutSignals: bug("WF42", [conversion, "...signals, ", ""])
 }
 
 /** In the log archive. */
@@ -468,6 +470,7 @@ export const bugs = {
   ...keepBugs,
   ...triggerBugs,
   ...workflowBugs,
+  ...runImportBugs,
   ...storeBugs
 }
 

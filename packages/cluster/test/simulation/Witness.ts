@@ -3,7 +3,7 @@
  * each replica what it stores.
  *
  * Each execution of a step returns a _token_ of its own, such as `<r3.1#17>`. So a stored result is found in any
- * document of either engine, and names the execution that it came from.
+ * document, and names the execution that it came from.
  */
 import { Database } from "@distri/core"
 import type { Change } from "@distri/store/watch/Change"
@@ -13,7 +13,6 @@ import { leaseOf } from "../../src/internal/workflows/pure/Claim.ts"
 import * as Store from "../../src/internal/workflows/store.ts"
 
 const tokens = /<([^<>#]+)#\d+>/g
-const journalLanguage = 4
 
 export class Witness {
   readonly problems: Array<string> = []
@@ -27,30 +26,14 @@ export class Witness {
   readonly values = new Map<string, string>()
   /** The signals and groups of trees that a body has got past. */
   readonly passed = new Set<string>()
-  /** The runs that the journal has had before their end. */
-  readonly journaled = new Set<string>()
+  /** The runs that are known to have started. */
+  readonly reached = new Set<string>()
   #executions = 0
-  #hasSwitched = false
-  readonly #phases = new Map<string, { readonly index: number; readonly phase: string }>()
   readonly #sleepsFromMs = new Map<string, number>()
   readonly #takeovers = new Set<string>()
-  readonly #beginsOnOldEngine: boolean
-
-  constructor(beginsOnOldEngine: boolean) {
-    this.#beginsOnOldEngine = beginsOnOldEngine
-  }
 
   count(situation: string): void {
     this.coverage[situation] = (this.coverage[situation] ?? 0) + 1
-  }
-
-  /** A replay passes through earlier steps, which do not count. */
-  reached(run: string, index: number, phase: string): void {
-    if (index > (this.#phases.get(run)?.index ?? -Infinity)) this.#phases.set(run, { index, phase })
-  }
-
-  hasReached(run: string): boolean {
-    return this.#phases.has(run)
   }
 
   /** Returns the token of this execution. */
@@ -84,9 +67,6 @@ export class Witness {
   readonly watch = Effect.map(Effect.all([Database, Clock.Clock]), ([{ host }, clock]) => {
     const leaseEnds = new Map<string, Date>()
     const isLive = (lease: string) => Number(leaseEnds.get(lease)) > clock.currentTimeMillisUnsafe()
-    host!.onState(({ language }) => {
-      if (language >= journalLanguage) this.#onSwitch()
-    })
     host!.onChanges({
       push: (_, changes) => {
         for (const change of changes) {
@@ -100,13 +80,6 @@ export class Witness {
     })
   })
 
-  #onSwitch(): void {
-    if (this.#hasSwitched || !this.#beginsOnOldEngine) return
-    this.#hasSwitched = true
-    this.count("switches of the engine")
-    for (const { phase } of this.#phases.values()) this.count(`runs moved in the phase ${phase}`)
-  }
-
   #onChange({ after, before, collection }: Change, isLive: (lease: string) => boolean): void {
     if (after === undefined) return
     for (const [token, step] of JSON.stringify(after.document).matchAll(tokens)) {
@@ -114,10 +87,7 @@ export class Witness {
       if (first !== token) this.problems.push(`${step} has stored both ${first} and ${token}`)
       this.stored.set(step!, first)
     }
-    if (collection !== Store.runs) return
-    const { ended, payload } = after.document as Store.Run
-    if (ended === undefined && payload !== undefined) this.journaled.add(JSON.parse(payload).id)
-    if (before === undefined) return
+    if (collection !== Store.runs || before === undefined) return
     const [{ claim: from, id }, { claim: to }] = [before.document, after.document] as [
       Store.Run,
       Store.Run

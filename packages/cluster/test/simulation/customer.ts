@@ -48,7 +48,7 @@ const steer = Effect.fnUntraced(function* (run: PlannedRun, witness: Witness) {
     yield* Effect.sleep(startAt)
     if (start === "await" && cancelAt === undefined) return yield* surely(call(Await, script))
     yield* surely(start === "mutation" ? call(StartInMutation, script) : call(Start, script))
-    witness.reached(script.id, -1, "not begun")
+    witness.reached.add(script.id)
     if (start !== "await") return undefined
     return yield* Effect.catchIf(
       surely(call(Await, script)),
@@ -154,16 +154,13 @@ const judge = Effect.fnUntraced(function* (
   }
   for (const [index, step] of script.steps.entries()) {
     const name = names[index]!
-    if (step.kind === "child" && witness.hasReached(name))
+    if (step.kind === "child" && witness.reached.has(name))
       yield* judge(childOf(name, step), mayBeCancelled, ledger, witness)
     if (!["write", "block", "job"].includes(step.kind)) continue
     const [done = [], undone = []] = [ledger[name], ledger[`${name}.undo`]]
     const result = witness.values.get(name) ?? witness.stored.get(name) ?? ""
     require(done.join() === result, `and ${name} has written [${done}], with the result ${result}`)
-    // Effect's engine may end a cancelled run while a step is under way, which nothing compensates then.
-    const mayStay =
-      state === "cancelled" && !witness.journaled.has(script.id) && undone.length === 0
-    if (step.kind === "job" || mayStay) continue
+    if (step.kind === "job") continue
     if (state === "completed")
       require(!witness.begun.has(`${name}.undo`), `and ${name} was compensated`)
     else require(undone.length === done.length, `and [${done}] is undone by [${undone}]`)

@@ -48,11 +48,7 @@ export interface PlannedTree {
 }
 
 export interface Plan {
-  readonly beginsOnOldEngine: boolean
-  /** When each node stops, to come back with the next release. */
-  readonly deployAt: Readonly<Record<string, number>>
   readonly runs: ReadonlyArray<PlannedRun>
-  /** Only on the journal, because Effect's engine misses compensations in branches. */
   readonly trees: ReadonlyArray<PlannedTree>
   /** They are offered one after the other, each after its delay. */
   readonly errands: ReadonlyArray<{ readonly errand: Errand; readonly delayMs: number }>
@@ -140,24 +136,18 @@ export const drawDisturbance = (random: Random, at: number): Sim.Fault => {
 
 export const planOf = (seed: number): Plan => {
   const random = new Random(seed, "workflows")
-  const beginsOnOldEngine = seed % 5 < 2
-  const deployed = beginsOnOldEngine || seed % 5 === 2 ? random.sample(nodes, nodes.length) : []
+  const deployed = seed % 5 < 3 ? random.sample(nodes, nodes.length) : []
   const deploy = deployed.map((node, index) => drawStop(random, node, 2000 + index * 1000, 0.3))
-  const anyMoment = () => random.integer(firstMs, lastMs)
-  // The switch of engines follows the last stop of the deploy. Half of all events crowd around it.
-  const moment = () =>
-    beginsOnOldEngine && random.chance(0.5) ? random.integer(4000, 5000) : anyMoment()
+  const moment = () => random.integer(firstMs, lastMs)
   const crashes = Array.from({ length: random.integer(0, deployed.length > 0 ? 2 : 3) }, () =>
-    drawStop(random, random.pick(nodes), anyMoment(), 1)
+    drawStop(random, random.pick(nodes), moment(), 1)
   )
   const disturbances = Array.from({ length: random.integer(deployed.length > 0 ? 0 : 1, 3) }, () =>
     drawDisturbance(random, moment())
   )
   return {
-    beginsOnOldEngine,
-    deployAt: Object.fromEntries(deployed.map((node, index) => [node, deploy[index]!.at])),
     runs: Array.from({ length: runCount }, (_, index) => drawRun(random, `r${index}`, moment)),
-    trees: beginsOnOldEngine ? [] : drawTrees(new Random(seed, "trees")),
+    trees: drawTrees(new Random(seed, "trees")),
     errands: drawErrands(random),
     faults: [...deploy, ...crashes, ...disturbances]
   }

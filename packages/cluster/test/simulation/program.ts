@@ -198,15 +198,14 @@ const workflow = (witness: Witness) => {
   const steps = stepsOf(witness)
   return Play.toLayer(
     Effect.fnUntraced(function* (script) {
+      witness.reached.add(script.id)
       const values: Array<string> = []
       for (const [index, step] of script.steps.entries()) {
         const name = stepName(script, index)
-        witness.reached(script.id, index, step.kind)
         const value = yield* steps[step.kind](name, step)
         witness.gave(name, value)
         values.push(value)
       }
-      witness.reached(script.id, script.steps.length, `after the last step, and ${script.ending}`)
       if (script.ending === "waits") yield* signal("never")
       if (script.ending === "fails") return yield* Effect.fail(values.join())
       return values.join()

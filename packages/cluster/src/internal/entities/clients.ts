@@ -15,7 +15,6 @@ import * as Option from "effect/Option"
 import type * as Rpc from "effect/rpc/Rpc"
 import { CurrentHeaders } from "effect/rpc/RpcClient"
 import * as Stream from "effect/Stream"
-import type { RunMessages } from "./runMessages.ts"
 import * as ExactValues from "./exactValues.ts"
 import { reportIfRaced } from "../workflows/races.ts"
 import { asPartOfRun } from "../workflows/replay.ts"
@@ -25,7 +24,6 @@ import { suspendIfUnreadable } from "./unreadable.ts"
 interface Options {
   readonly entities: Entities
   readonly storage: MessageStorage["Service"]
-  readonly entityEngine: RunMessages
 }
 
 type Call = Effect.Effect<unknown, unknown> | Stream.Stream<unknown, unknown>
@@ -33,7 +31,7 @@ type CallOptions = { readonly discard?: boolean; readonly headers?: Headers.Inpu
 
 export const guard = (
   sharding: Sharding["Service"],
-  { entities, entityEngine, storage }: Options
+  { entities, storage }: Options
 ): Pick<Sharding["Service"], "makeClient" | "sendOutgoing"> => {
   // If this node owns the shard but lacks the entity, Effect would not store the message, and fail (WF12).
   const isForLater = (type: string, rpc: Rpc.Any) =>
@@ -59,7 +57,7 @@ export const guard = (
         return Effect.succeed(
           options?.discard === true && isForLater(entity.type, rpc)
             ? Effect.flatMap(requestOf(sharding, entity, id, rpc, payload, options), store)
-            : suspendIfUnreadable(entityEngine.hold, entityEngine.guardCall(call))
+            : suspendIfUnreadable(call)
         )
       })
       return isEffect

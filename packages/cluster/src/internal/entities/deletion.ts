@@ -11,8 +11,8 @@ import type { Retention } from "../workflows/retention.ts"
 
 /** The database's limit on the documents that one operation matches. */
 export const matchesMax = 10_000
-/** A batch has at most 100 operations: one for each request, one for their replies, and one check. */
-export const requestsPerBatchMax = 98
+/** A batch has at most 100 operations: one for each request, and one for their replies. */
+const requestsPerBatchMax = 99
 
 export const replyDeletionOf = (ids: ReadonlyArray<string>) =>
   ({
@@ -83,12 +83,12 @@ const unneeded = Effect.fnUntraced(function* (
   return yield* Effect.filter(page, isUnneeded, { concurrency: 100 })
 })
 
-/** Deletes all of `page` in one batch, or none if one of them has changed or a check fails. Returns how many. */
-export const deletePage = Effect.fnUntraced(
-  function* (documents: Documents, page: Group, checks: ReadonlyArray<SingleOperation> = []) {
+/** Deletes all of `page` in one batch, or none if one of them has changed. Returns how many. */
+const deletePage = Effect.fnUntraced(
+  function* (documents: Documents, page: Group) {
     const ids = page.map(({ document }) => document._id)
     const replyDeletion = { ...replyDeletionOf(ids), limit: matchesMax }
-    const operations = [...page.map(deletionOf), ...checks, replyDeletion]
+    const operations = [...page.map(deletionOf), replyDeletion]
     let written = yield* documents.execute({ _tag: "Batch", operations })
     while (written.matched >= matchesMax) written = yield* documents.execute(replyDeletion)
     return page.length

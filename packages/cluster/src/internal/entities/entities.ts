@@ -53,7 +53,7 @@ export interface CronHooks {
 }
 
 /** Why a request cannot be delivered now. */
-export interface Obstacle {
+interface Obstacle {
   /** `onChange` reports this key when the obstacle may be gone. */
   readonly key: string
   /** Absent for an obstacle that passes within seconds. */
@@ -88,6 +88,9 @@ export const make = (ownership: Ownership) => {
 
   const obstacleTo = (request: Request): Effect.Effect<Obstacle | undefined> => {
     const { entityType } = request
+    // The import takes it (`runImport/start.ts`). With a cause, it would be marked as held, and converted that way.
+    if (entityType.startsWith(workflowPrefix))
+      return Effect.succeed({ key: entityType, isGone: () => false })
     const known = registered.get(entityType)
     const isGone = () => registered.get(entityType) !== known
     const obstacle = (cause: string): Obstacle => ({ key: entityType, cause, isGone })
@@ -111,22 +114,14 @@ export const make = (ownership: Ownership) => {
     )
   }
 
-  /** Wraps Effect's `registerEntity`. `only` replaces the usual guards. */
+  /** Wraps Effect's `registerEntity`. */
   const register =
-    (
-      sharding: Sharding["Service"],
-      cron: CronHooks,
-      only?: ReadonlyArray<Guard>
-    ): Sharding["Service"]["registerEntity"] =>
+    (sharding: Sharding["Service"], cron: CronHooks): Sharding["Service"]["registerEntity"] =>
     (anyEntity, build, options) => {
       const exact = ExactValues.entity(anyEntity)
       const entity = exact as unknown as AnyEntity
       const isCron = entity.type.startsWith(cronPrefix)
-      const guards = only ?? [
-        ...(isCron ? [cron.guard] : []),
-        withMessage,
-        guardLease(ownership, running)
-      ]
+      const guards = [...(isCron ? [cron.guard] : []), withMessage, guardLease(ownership, running)]
       const guarded = guards.reduce(
         (handlers, guard) => Effect.flatMap(handlers, (each) => guard(each, entity)),
         build as unknown as ReturnType<Guard>
@@ -144,7 +139,6 @@ export const make = (ownership: Ownership) => {
   return {
     register,
     obstacleTo,
-    notify,
     onChange: (listener: (key: string) => void): void => void listeners.push(listener),
     get: (type: string): AnyEntity | undefined => registered.get(type)?.entity,
     payloadSchemaOf: (type: string, tag: string): Schema.Top | undefined =>
@@ -153,15 +147,11 @@ export const make = (ownership: Ownership) => {
   }
 }
 
-export const describeType = (type: string): string => {
-  if (type.startsWith(workflowPrefix)) return `workflow ${type.slice(workflowPrefix.length)}`
-  return type.startsWith(cronPrefix)
-    ? `cron job ${type.slice(cronPrefix.length)}`
-    : `entity ${type}`
-}
+export const describeType = (type: string): string =>
+  type.startsWith(cronPrefix) ? `cron job ${type.slice(cronPrefix.length)}` : `entity ${type}`
 
 /** Provides `CurrentMessage`. */
-export const withMessage: Guard = (handlers, { protocol, type: entityType }) =>
+const withMessage: Guard = (handlers, { protocol, type: entityType }) =>
   Effect.map(Entity.CurrentAddress, ({ shardId }) => {
     const shard = shardId.toString()
     const tags = Array.from(protocol.requests.keys())

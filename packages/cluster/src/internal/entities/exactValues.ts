@@ -8,9 +8,8 @@ import type * as Entity from "effect/cluster/Entity"
 import { memoize } from "effect/Function"
 import type * as Rpc from "effect/rpc/Rpc"
 import * as RpcSchema from "effect/rpc/RpcSchema"
-import { workflowPrefix } from "../storage/effectInternals.ts"
 
-export const copy = <A extends object>(definition: A, changes: object): A =>
+const copy = <A extends object>(definition: A, changes: object): A =>
   Object.assign(Object.create(Object.getPrototypeOf(definition)), definition, changes)
 
 /** A message may be a class, whose properties `copy` would miss. */
@@ -27,13 +26,9 @@ const ofRpc = (rpc: Rpc.AnyWithProps): Rpc.AnyWithProps => {
   })
 }
 
-/** Of a workflow's messages, only `run` has a schema of the program. The others carry finished JSON. */
 export const entity = memoize((given: Entity.Any): Entity.Any => {
   const requests = new Map(
-    Array.from(given.protocol.requests, ([tag, rpc]) => [
-      tag,
-      given.type.startsWith(workflowPrefix) && tag !== "run" ? rpc : ofRpc(rpc as Rpc.AnyWithProps)
-    ])
+    Array.from(given.protocol.requests, ([tag, rpc]) => [tag, ofRpc(rpc as Rpc.AnyWithProps)])
   )
   return copy(given, { protocol: Object.create(given.protocol, { requests: { value: requests } }) })
 }) as <E extends object>(given: E) => E

@@ -23,7 +23,7 @@ export interface Change {
 export interface Follower<E> {
   readonly filter: Fields
   /** The order of an index that serves `filter`, so that the first read needs no sort in memory. */
-  readonly sort?: ReadonlyArray<readonly [string, 1]>
+  readonly sort: ReadonlyArray<readonly [string, 1]>
   /** Comes before all matching requests are applied anew. */
   readonly clear: () => void
   readonly apply: (changes: ReadonlyArray<Change>) => Effect.Effect<void, E>

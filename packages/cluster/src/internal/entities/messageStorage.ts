@@ -112,7 +112,7 @@ export const make = Effect.fnUntraced(function* (options: Options) {
       )
   })
   const { awaitEnd, hasWork, pending } = delivery
-  return { storage, hasWork, awaitEnd, pending, saveRequest }
+  return { storage, hasWork, awaitEnd, pending }
 })
 
 /** Unlike `PersistenceError.refail`, leaves defects as they are, so that Effect does not retry them. */
@@ -136,7 +136,7 @@ const deleteProcessed = Effect.fnUntraced(function* (
   return yield* retention.deleteExpired(beforeMs, entityType.slice(workflowPrefix.length))
 })
 
-const makeSaveRequest = Effect.fnUntraced(function* ({ checkQuota, entityEngine, reads }: Options) {
+const makeSaveRequest = Effect.fnUntraced(function* ({ checkQuota, reads }: Options) {
   const { documents } = yield* Database
   const inGroup = yield* GroupCommit.make
   // In the caller's fiber, so that the database can refuse a message from the body of a transaction.
@@ -168,7 +168,6 @@ const makeSaveRequest = Effect.fnUntraced(function* ({ checkQuota, entityEngine,
   ) {
     const { address, requestId, tag } = envelope
     const sender = yield* currentInstance
-    const ofRun = entityEngine.traitsOf(envelope, sender)
     const document: Request = {
       _id: requestId,
       envelope: yield* Effect.orDie(toJson(`the request ${address.entityType}.${tag}`, envelope)),
@@ -178,16 +177,14 @@ const makeSaveRequest = Effect.fnUntraced(function* ({ checkQuota, entityEngine,
       primaryKey: key === null ? null : hashOf(key),
       deliverAt: deliverAt ?? 0,
       isPending: true,
-      run: sender === undefined ? null : entityOfInstance(sender),
-      ...ofRun?.fields
+      run: sender === undefined ? null : entityOfInstance(sender)
     }
     const pass = Option.getOrUndefined(yield* Effect.serviceOption(CurrentReplay))?.pass
     // A pass may get further than the body did. Each replay sends a message without a key anew, and so may it.
     if (pass !== undefined && (key === null ? !pass.goal : !(yield* findOriginal(document, key))))
       return yield* pass.park
-    const isFollowUp =
-      sender !== undefined || address.entityType.startsWith(cronPrefix) || !!ofRun?.isFollowUp
-    const quotaCheck = yield* Effect.result(ofRun?.isExempt ? Effect.void : checkQuota(isFollowUp))
+    const isFollowUp = sender !== undefined || address.entityType.startsWith(cronPrefix)
+    const quotaCheck = yield* Effect.result(checkQuota(isFollowUp))
     // If the quota allows the insert and no transaction defers it, the insert itself detects a duplicate.
     if (quotaCheck._tag === "Success" && (yield* Transaction.bufferedWrites) === undefined) {
       const added = yield* Effect.result(insert(document, sender !== undefined))
@@ -232,7 +229,7 @@ const makeSaveControl = Effect.gen(function* () {
   }, toPersistenceError)
 })
 
-const makeSaveReply = Effect.fnUntraced(function* ({ entityEngine, ownership, reads }: Options) {
+const makeSaveReply = Effect.fnUntraced(function* ({ ownership, reads }: Options) {
   const { documents } = yield* Database
   // Not the one of requests, which a full database would take along with a reply.
   const inGroup = yield* GroupCommit.make
@@ -258,10 +255,9 @@ const makeSaveReply = Effect.fnUntraced(function* ({ entityEngine, ownership, re
       // A chunk bypasses the transaction, because the handler waits for its acknowledgement.
       yield* documents.execute({ _tag: "Batch", operations: [...fencingChecks, advance, add] })
     } else {
-      const fields = yield* entityEngine.fieldsOfEnd(request.document, reply)
       const finish = updateOf(request, {
-        set: { lastReply: id, isPending: false, finishedAt: timeOf(id), ...fields },
-        unset: ["interrupt", ...troubleFields.filter((field) => !(field in fields))],
+        set: { lastReply: id, isPending: false, finishedAt: timeOf(id) },
+        unset: ["interrupt", ...troubleFields],
         if: { isPending: true }
       })
       yield* Transaction.writeWith(inGroup, {

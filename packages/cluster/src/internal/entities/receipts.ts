@@ -1,7 +1,6 @@
 /** Stores the results of a persisted message's blocks in its request. */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import { WorkflowInstance } from "effect/workflow/WorkflowEngine"
 import { ResultUnreadable } from "../../ClusterError.ts"
 import { getLocal, type Request, Requests } from "../storage/collections.ts"
 import { describeRequest, receiptKeyOf, shorten } from "../storage/envelopes.ts"
@@ -20,8 +19,6 @@ export const findMessage: FindWork = (node, context) => {
     transact: (block, commit) => {
       const stored = commit(ofMessage(node, message, block.name))
       const result = Effect.flatMap(stored, (text) => resultOf(block, text))
-      // The engine of 0.1.0 checks the names of its activities, and holds their runs.
-      if (Context.getOrUndefined(context, WorkflowInstance) !== undefined) return result
       return Effect.catchDefect(once(message.used, block.name, result), (defect) =>
         defect instanceof ResultUnreadable ? holdMessage(node, message, defect) : Effect.die(defect)
       )

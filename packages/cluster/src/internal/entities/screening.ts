@@ -7,7 +7,7 @@ import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"
 import * as Queue from "effect/Queue"
 import { retryTransient } from "../storage/collections.ts"
-import { makeIsNew, shorten } from "../storage/envelopes.ts"
+import { describeRequest, makeIsNew, shorten } from "../storage/envelopes.ts"
 import type { Delivery, Pending } from "./pure/Inbox.ts"
 import { isCronRun, makeParkIfEarly } from "./cronOrder.ts"
 import type { Entities } from "./entities.ts"
@@ -21,11 +21,11 @@ export interface Options extends Suspects.Options {
 export const make = Effect.fnUntraced(function* (options: Options, mailbox: Suspects.Mailbox) {
   const { documents } = yield* Database
   const { inbox } = mailbox
-  const { entities, entityEngine } = options
-  const reportWaiting = yield* makeReportWaiting(options, mailbox)
+  const { entities } = options
+  const reportWaiting = yield* makeReportWaiting(mailbox)
   const suspects = yield* Suspects.make(options, mailbox)
   const parkIfEarly = yield* makeParkIfEarly(mailbox)
-  /** The requests that are parked for an obstacle, by the type or the entity whose change may remove it. */
+  /** The requests that are parked for an obstacle, by the type whose registration may remove it. */
   const blocked = new Map<string, Set<string>>()
   entities.onChange((key) => {
     const ids = blocked.get(key)
@@ -57,7 +57,7 @@ export const make = Effect.fnUntraced(function* (options: Options, mailbox: Susp
     yield* suspects.count(inherited)
     const readable = passed.filter(({ request }) => request.held !== undefined)
     yield* updatePending(documents, readable, { unset: ["held"] })
-    return entityEngine.cancellationsFirst(passed)
+    return passed
   })
 })
 
@@ -65,10 +65,7 @@ export const make = Effect.fnUntraced(function* (options: Options, mailbox: Susp
 const reportDelayMs = 2000
 
 /** Returns a function that stores why a parked request waits, and logs each cause once. */
-const makeReportWaiting = Effect.fnUntraced(function* (
-  { entityEngine }: Options,
-  { inbox }: Suspects.Mailbox
-) {
+const makeReportWaiting = Effect.fnUntraced(function* ({ inbox }: Suspects.Mailbox) {
   const { documents } = yield* Database
   const reports = yield* Queue.make<readonly [id: string, cause: string, isGone: () => boolean]>()
   const isNew = makeIsNew()
@@ -82,7 +79,7 @@ const makeReportWaiting = Effect.fnUntraced(function* (
       const all = group.flatMap(([id]) => inbox.get(id) ?? [])
       if (all.length > 0 && isNew(cause))
         yield* Effect.logWarning(
-          `${entityEngine.describe(all[0]!.request)} waits for a release that can read it: ${cause}`
+          `${describeRequest(all[0]!.request)} waits for a release that can read it: ${cause}`
         )
       const unmarked = all.filter(({ request }) => request.held?.cause !== cause)
       const held = { state: "waiting", cause }

@@ -8,7 +8,7 @@ import { Database } from "@distri/core/database/node/Database"
 import * as Effect from "effect/Effect"
 import * as FiberSet from "effect/FiberSet"
 import type { Request } from "../storage/collections.ts"
-import type { RunMessages } from "./runMessages.ts"
+import { describeRequest } from "../storage/envelopes.ts"
 import type { Inbox, Pending } from "./pure/Inbox.ts"
 import * as Poison from "../leases/pure/Poison.ts"
 import type { Ownership } from "../leases/runnerStorage.ts"
@@ -16,7 +16,6 @@ import type { Trials } from "../leases/trials.ts"
 import { updatePending } from "./requestUpdates.ts"
 
 export interface Options {
-  readonly entityEngine: RunMessages
   readonly ownership: Ownership
   readonly trials: Trials
 }
@@ -65,7 +64,7 @@ const makeCounts = Effect.fnUntraced(function* ({ awaitEnd, inbox }: Mailbox) {
 })
 
 export const make = Effect.fnUntraced(function* (options: Options, mailbox: Mailbox) {
-  const { entityEngine, ownership, trials } = options
+  const { ownership, trials } = options
   const { awaitEnd, inbox, release } = mailbox
   const { clearLater, counted, update } = yield* makeCounts(mailbox)
   const awaitingTrial = new Set<string>()
@@ -93,8 +92,7 @@ export const make = Effect.fnUntraced(function* (options: Options, mailbox: Mail
   return {
     isInherited: (pending: Pending): boolean => {
       const { _id, deliveries = 0 } = pending.request
-      if (!wasTakenOver(pending) && (deliveries === 0 || counted.has(_id))) return false
-      return entityEngine.isCounted(pending.request)
+      return wasTakenOver(pending) || (deliveries > 0 && !counted.has(_id))
     },
     /** Counts the deliveries of requests that go on together. */
     count: (all: ReadonlyArray<Pending>) =>
@@ -113,7 +111,7 @@ export const make = Effect.fnUntraced(function* (options: Options, mailbox: Mail
       if (verdict === "set aside" && wasTakenOver(suspect)) {
         const cause = Poison.causeOf(history)
         yield* update([suspect], { set: { held: { state: "set-aside", cause } } })
-        yield* Effect.logError(`${entityEngine.describe(request)} is quarantined: ${cause}`)
+        yield* Effect.logError(`${describeRequest(request)} is quarantined: ${cause}`)
         return true
       }
       inbox.park(request)

@@ -12,7 +12,7 @@ import type * as Rpc from "effect/rpc/Rpc"
 import * as Schema from "effect/Schema"
 import * as Workflow from "effect/workflow/Workflow"
 import { ResultUnreadable, WorkDeleted } from "../../ClusterError.ts"
-import { currentInstance, type Instance } from "../storage/currentWork.ts"
+import { currentInstance } from "../storage/currentWork.ts"
 import { CurrentReplay } from "../workflows/replay.ts"
 import type { MessageReads } from "./messageReads.ts"
 
@@ -69,17 +69,16 @@ const isOfOtherRelease = (defect: unknown): defect is Error =>
 
 /** Suspends the current run if `effect` meets a stored result that it cannot read, or an unknown entity. */
 export const suspendIfUnreadable = <A, E, R>(
-  holdOldRun: (run: Instance, cause: string) => void,
   effect: Effect.Effect<A, E, R>
 ): Effect.Effect<A, E, R> =>
   Effect.catchDefect(
     effect,
     Effect.fnUntraced(function* (defect) {
       const instance = yield* currentInstance
-      if (!isOfOtherRelease(defect) || instance === undefined) return yield* Effect.die(defect)
       const replay = yield* Effect.serviceOption(CurrentReplay)
-      if (Option.isSome(replay)) replay.value.halt(defect.message)
-      else holdOldRun(instance, defect.message)
+      if (!isOfOtherRelease(defect) || instance === undefined || Option.isNone(replay))
+        return yield* Effect.die(defect)
+      replay.value.halt(defect.message)
       return yield* Workflow.suspend(instance)
     })
   )

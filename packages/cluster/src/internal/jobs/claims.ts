@@ -132,7 +132,6 @@ export class QueueClaims {
     const isFirstLane = lane !== undefined && !this.hasSeenLane
     if (isFirstLane) this.hasSeenLane = true
     const job = change.after?.document as Job | undefined
-    // Release 0.1.0 adds a job without `at`, which the next change of the same entry sets (WF48).
     const isEarlier = job?.state === "pending" && Number(job.at) < this.sleepsUntilMs
     if (this.view?.apply(change) === true || isFirstLane || isEarlier) this.changed.openUnsafe()
   }

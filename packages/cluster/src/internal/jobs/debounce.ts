@@ -8,11 +8,8 @@ import type { DbWrite } from "@distri/core/functions/DbWrite"
 import type { SingleOperation, UpdateDocument } from "@distri/store/command/Command"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
-import * as Latch from "effect/Latch"
 import { type Job, Jobs, toJson } from "../storage/collections.ts"
-import type { Commit } from "../storage/groupCommit.ts"
 import { writeAll } from "../storage/inMutation.ts"
-import { followJobs } from "./changes.ts"
 import type { Offer } from "./offers.ts"
 import type { OfferOptions } from "./options.ts"
 import { freeId, readJob } from "./withdrawals.ts"
@@ -74,31 +71,3 @@ export const succession = (_id: string): SingleOperation => ({
 
 /** The writes that go with the outcome of `job`. Any job with a given id may get a `next` while it runs. */
 export const successionOf = ({ _id, isAnonymous }: Job) => (isAnonymous ? [] : [succession(_id)])
-
-/** A worker of 0.5.0 stores its outcome without the succession. Each runner adds that. */
-export const keepSuccessorsMoving = Effect.fnUntraced(function* (commit: Commit) {
-  const ids = new Set<string>()
-  const hasWork = Latch.makeUnsafe()
-  yield* followJobs({
-    onChange: ({ after, id }) => {
-      const job = after?.document as Job | undefined
-      if (job?.next?.item === undefined || job.state === "pending") return
-      ids.add(id)
-      hasWork.openUnsafe()
-    },
-    onMissed: () => {}
-  })
-  const pass = Effect.suspend(() => {
-    if (ids.size === 0) return hasWork.close
-    const send = (id: string) => {
-      ids.delete(id)
-      const sending = commit({ checks: [], operations: [succession(id)], length: 0 })
-      return sending.pipe(Effect.catch(() => Effect.sync(() => ids.add(id))))
-    }
-    return Effect.as(Effect.forEach([...ids], send, { concurrency: 100 }), true)
-  })
-  yield* Effect.all([hasWork.await, pass, Effect.sleep(200)]).pipe(
-    Effect.forever,
-    Effect.forkScoped
-  )
-})

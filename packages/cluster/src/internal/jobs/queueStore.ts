@@ -15,7 +15,6 @@ import * as GroupCommit from "../storage/groupCommit.ts"
 import type { CheckQuota } from "../storage/quota.ts"
 import { notAhead } from "../storage/retentionClock.ts"
 import { withCurrentJob } from "./consumer.ts"
-import { keepSuccessorsMoving } from "./debounce.ts"
 import { makeTake } from "./dispatcher.ts"
 import { keepLinesMoving } from "./keys.ts"
 import { makeOffer, makeOperationsOfOffer } from "./offers.ts"
@@ -52,7 +51,6 @@ export const make = Effect.fnUntraced(function* (options: Options) {
   const outcomes = yield* Outcomes.make(leaseMs, yield* GroupCommit.make, nextPosition)
   const upkeep = yield* GroupCommit.make
   yield* keepLinesMoving(upkeep)
-  yield* keepSuccessorsMoving(upkeep)
   const { claimsOf, controller } = yield* Queues.make(outcomes, leaseMs)
   yield* Scheduler.start(controller, operationsOfOffer)
   const take = yield* makeTake(claimsOf, outcomes, trials)

@@ -9,7 +9,6 @@ import * as Effect from "effect/Effect"
 import * as Predicate from "effect/Predicate"
 import type * as Schema from "effect/Schema"
 import { isTransient } from "../storage/collections.ts"
-import type { RunMessages } from "../entities/runMessages.ts"
 import type { Controller } from "../jobs/controlsView.ts"
 import type { Deletion } from "../entities/deletion.ts"
 import type { Entities } from "../entities/entities.ts"
@@ -22,7 +21,6 @@ export interface Parts {
   readonly deletion: Deletion
   readonly messages: Messages
   readonly entities: Entities
-  readonly entityEngine: RunMessages
   /** The queues that this node knows, by the hash of their name. */
   readonly queueNames: ReadonlyMap<string, string>
   /** The schemas of the queues that this node has used, by name. */

@@ -19,18 +19,17 @@ import {
   Requests,
   valuesOf
 } from "../storage/collections.ts"
-import type { EntityEngine, Retention } from "../legacy/seam.ts"
 import { cronPrefix, workflowPrefix } from "../storage/effectInternals.ts"
 import type { JobRetention } from "../jobs/retention.ts"
 import type { Deletion } from "../entities/deletion.ts"
 import { makeMeasure } from "../storage/quota.ts"
 import { notAhead } from "../storage/retentionClock.ts"
 import * as Sweep from "../storage/sweep.ts"
+import type { Retention } from "../workflows/retention.ts"
 
 interface Options {
   readonly keepMs: number
   readonly bytesMax: number
-  readonly entityEngine: EntityEngine
   readonly deletion: Deletion
   readonly jobRetention: JobRetention
   readonly retention: Retention
@@ -87,7 +86,7 @@ const makeLoop = Effect.fnUntraced(function* <E extends Error>(
 })
 
 const makeShrink = Effect.fnUntraced(function* (options: Options) {
-  const { bytesMax, entityEngine, jobRetention, retention } = options
+  const { bytesMax, jobRetention, retention } = options
   const { barrier } = yield* Database
   const measure = yield* makeMeasure(bytesMax)
   const sweep = yield* Sweep.make
@@ -104,7 +103,7 @@ const makeShrink = Effect.fnUntraced(function* (options: Options) {
     yield* sweep(toShrink("completed"), pass)
     yield* sweep(toShrink("cancelled"), pass)
     const forFailed = { ...pass, isEnough: isBelow(shrinkAt.failed) }
-    if (!entityEngine.isEmpty() || (yield* forFailed.isEnough)) return Infinity
+    if (yield* forFailed.isEnough) return Infinity
     // A node that is behind could take a parent for ended that an operator has retried.
     yield* barrier
     return yield* sweep(toShrink("failed"), forFailed)
@@ -112,7 +111,7 @@ const makeShrink = Effect.fnUntraced(function* (options: Options) {
 })
 
 const makeExpire = Effect.fnUntraced(function* (options: Options) {
-  const { deletion, entityEngine, jobRetention, keepMs, retention } = options
+  const { deletion, jobRetention, keepMs, retention } = options
   const { barrier, documents, host } = yield* Database
   const sweep = yield* Sweep.make
   const deleteCronRuns = yield* makeDeleteCronRuns(deletion)
@@ -122,11 +121,6 @@ const makeExpire = Effect.fnUntraced(function* (options: Options) {
       (times) => Math.min(...times)
     )
 
-  const deleteRuns = Effect.fnUntraced(function* (pass: Sweep.Pass) {
-    if (entityEngine.isEmpty()) return yield* sweepAll(retention.toDelete(pass.beforeMs), pass)
-    yield* entityEngine.deleteExpired(pass.beforeMs)
-    return 0
-  })
   const messagesTo = (entityType: string) => ({
     collection: Requests.collection,
     filter: { isPending: false, entityType },
@@ -147,7 +141,7 @@ const makeExpire = Effect.fnUntraced(function* (options: Options) {
       (type) => !type.startsWith(cronPrefix) && !type.startsWith(workflowPrefix)
     )
     const nextEndMs = Math.min(
-      yield* deleteRuns(pass),
+      yield* sweepAll(retention.toDelete(pass.beforeMs), pass),
       yield* sweepAll(ofEntities.map(messagesTo), pass),
       yield* sweepAll(yield* jobRetention.toDelete("completed"), pass),
       yield* sweepAll(yield* jobRetention.toDelete("failed"), pass)

@@ -1,4 +1,4 @@
-/** Builds a runner: Effect's sharding and workflow engine, on Distri's storage and with Distri's guards. */
+/** Builds a runner: Effect's sharding and Distri's workflow engine, on Distri's storage and with Distri's guards. */
 import { CloudNode } from "@distri/core/cloud/CloudNode"
 import { Database } from "@distri/core/database/node/Database"
 import * as WriteHold from "@distri/core/database/node/writeHold"
@@ -16,7 +16,7 @@ import * as Option from "effect/Option"
 import type * as Schema from "effect/Schema"
 import { WorkflowEngine } from "effect/workflow/WorkflowEngine"
 import * as Collections from "../storage/collections.ts"
-import * as EntityEngine from "./entityEngine.ts"
+import * as RunImport from "../runImport/start.ts"
 import { withoutLostJobs } from "../jobs/consumer.ts"
 import * as JobRetention from "../jobs/retention.ts"
 import * as Queues from "../jobs/queueStore.ts"
@@ -50,9 +50,9 @@ export interface Settings {
   readonly sharding: ShardingConfig.ShardingConfig["Service"]
 }
 
-/** A job that an activity takes is work of its own. On the engine of 0.1.0, an activity is handled as a message. */
+/** A job that an activity takes is work of its own. */
 const findWork: FindWork = (node, context) =>
-  findJob(node, context) ?? findRun(node, context, findMessage) ?? findMessage(node, context)
+  findJob(node, context) ?? findRun(node, context) ?? findMessage(node, context)
 
 /** Never completes, so it loses every race. */
 const warnWhileWaiting = Effect.logWarning(
@@ -65,15 +65,16 @@ export const makeParts = Effect.fnUntraced(function* ({
   leaseMs
 }: Omit<Settings, "sharding">) {
   yield* Effect.raceFirst(Collections.createAll, warnWhileWaiting)
+  const { node } = yield* CloudNode
   const checkQuota = yield* makeCheckQuota(bytesMax, keepMs < Infinity)
   const { ownership, storage: runnerStorage } = yield* DistriRunnerStorage.make(leaseMs)
   const trials = yield* Trials.make(leaseMs)
   const reads = yield* MessageReads.make
   const store = yield* JournalStore.make
-  const entityEngine = yield* EntityEngine.make({ ownership, reads, store })
-  const entities = entityEngine.entities(Entities.make(ownership))
-  const journalRetention = yield* JournalRetention.make(store)
-  const retention = entityEngine.retention(journalRetention)
+  // Before anything starts, signals or deletes runs, which would miss those in the old format.
+  yield* RunImport.start({ address: `${node}:0`, ownership, reads, store })
+  const entities = Entities.make(ownership)
+  const retention = yield* JournalRetention.make(store)
   const shared = {
     checkQuota,
     ownership,
@@ -82,27 +83,25 @@ export const makeParts = Effect.fnUntraced(function* ({
     reads,
     store,
     retention,
-    entityEngine,
     queueSchemas: new Map<string, Schema.Top>(),
     deletion: yield* Deletion.make(retention),
     jobRetention: yield* JobRetention.make(retention)
   }
   const messages = yield* Messages.make(shared)
-  const storage = yield* entityEngine.storage(messages.storage)
   const queues = yield* Queues.make({ ...shared, leaseMs })
   const cron = yield* Cron.make(ownership)
-  return { ...shared, journalRetention, runnerStorage, messages, storage, queues, cron }
+  return { ...shared, runnerStorage, messages, storage: messages.storage, queues, cron }
 })
 
 export const make = Effect.fnUntraced(function* (settings: Settings) {
   const parts = yield* makeParts(settings)
-  const { cron, entities, entityEngine, messages, queues, runnerStorage, storage, store } = parts
+  const { cron, entities, messages, queues, runnerStorage, storage, store } = parts
   const { assignedShardGroups: shardGroups, entityTerminationTimeout: stopTimeout } =
     settings.sharding
   const scheduler = yield* Scheduler.make(store, { ...parts, ...settings, stopTimeout })
-  const engine = Layer.provide(
-    Layer.effect(WorkflowEngine, WorkflowEngine.useSync(withoutLostJobs)),
-    entityEngine.layer(JournalEngine.make({ ...parts, scheduler, shardGroups }))
+  const engine = Layer.effect(
+    WorkflowEngine,
+    Effect.map(JournalEngine.make({ ...parts, scheduler, shardGroups }), withoutLostJobs)
   )
   // Effect first calls `getRunners` after this runner has registered and received its machine id, which makes
   // message ids unique.
@@ -114,7 +113,7 @@ export const make = Effect.fnUntraced(function* (settings: Settings) {
   const getRunners = Effect.tap(pollRunners, registered.open)
 
   const start = Effect.gen(function* () {
-    const { getSnowflake, pollStorage, registerSingleton } = yield* Sharding.Sharding
+    const { pollStorage, registerSingleton } = yield* Sharding.Sharding
     const pollOnWork = Effect.all([messages.hasWork.await, messages.hasWork.close, pollStorage])
     yield* Effect.forkScoped(Effect.forever(pollOnWork, { disableYield: true }))
     yield* Effect.raceFirst(registered.await, warnWhileWaiting)
@@ -124,13 +123,8 @@ export const make = Effect.fnUntraced(function* (settings: Settings) {
     const shardGroup = groups.includes("default") ? "default" : groups[0]
     yield* registerSingleton("distri/retention", retention, { shardGroup })
     const ofQueues = { queueNames: queues.names, controller: queues.controller }
-    const forOperator = { ...parts, ...settings, ...ofQueues, nextId: getSnowflake }
-    const ofJournal = yield* JournalOperator.make(
-      store,
-      parts.journalRetention,
-      scheduler.definitions
-    )
-    const runs = yield* entityEngine.operator(ofJournal, forOperator)
+    const forOperator = { ...parts, ...settings, ...ofQueues }
+    const runs = yield* JournalOperator.make(store, parts.retention, scheduler.definitions)
     yield* Operator.start(forOperator, cron.skipCount, runs)
   })
 

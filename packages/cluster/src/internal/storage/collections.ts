@@ -98,17 +98,17 @@ export class Requests extends Collection.make(`${prefix}requests`, {
     /** The id of the latest interrupt. */
     interrupt: optional(Schema.String),
     ...workFields,
-    /** Why it cannot go on. `by`: the process that could not replay this run. */
+    /** Why it cannot go on. `by`, of an old run: the process that could not replay it. */
     held: optional(
       Schema.Struct({ state: HeldState, cause: Schema.String, by: optional(Schema.String) })
     ),
     /** How often an operator has asked for another delivery. */
     retries: optional(Schema.Number),
-    /** Of a suspended run: the deferreds that it waits for. */
+    /** Of an old run (`runImport`): the deferreds that it waits for. */
     awaits: optional(Schema.Array(Schema.String)),
-    /** Of an activity: a finalizer of its run has started it. */
+    /** Of an activity of an old run: a finalizer of its run has started it. */
     isCompensation: optional(Schema.Boolean),
-    /** Of a transactional activity: the hashes of the writes that it committed when it suspended. */
+    /** Of a transactional activity of an old run: the hashes of the writes that it committed when it suspended. */
     committed: optional(Schema.Array(Schema.String)),
     /** Of a cron run: which times were skipped, and why. */
     skipped: optional(Schema.String)
@@ -275,7 +275,7 @@ export const createIndex = (database: Database["Service"], index: JobIndex) =>
         })
       )
 
-/** So many hashes fit into 16 KiB. A write with a longer filter would enable language 3. */
+/** So many hashes fit into 16 KiB. */
 export const idsPerFilterMax = 400
 
 /** The options of a read from this node's replica, which has all writes of this node. */

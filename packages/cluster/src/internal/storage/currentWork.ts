@@ -12,7 +12,7 @@ export type Instance = WorkflowInstance["Service"]
 export const entityOfInstance = ({ executionId, workflow }: Instance): string =>
   entityOfRun(workflow._tag, executionId)
 
-/** On either engine, in contrast to the body of the run. */
+/** In contrast to the body of the run. */
 export const IsInActivity = Context.Reference<boolean>("@distri/cluster/IsInActivity", {
   defaultValue: () => false
 })

@@ -20,9 +20,9 @@ export const interruptSignal = "Workflow/InterruptSignal"
 /** `DurableDeferred.raceAll` stores its outcome in a deferred with this prefix. */
 export const racePrefix = "raceAll/"
 
-/** The durable sleeps of a run are requests to the entity of this type that has the run's id. */
+/** The durable sleeps of an old run (`runImport`) are requests to the entity of this type that has the run's id. */
 export const timerType = "Workflow/-/DurableClock"
-/** The field of a run's payload that names its first parent. */
+/** The field of an old run's payload that names its first parent. */
 export const parentKey = "~effect/cluster/ClusterWorkflowEngine/payloadParentKey"
 
 export const isClosed = (scope: Scope.Scope | undefined): boolean => scope?.state._tag === "Closed"

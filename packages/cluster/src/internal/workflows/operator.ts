@@ -31,7 +31,7 @@ const entityOfKey = ({ id, workflow }: Reference) =>
   )
 
 /** The entities that `id` may stand for. */
-export const entitiesOf = (reference: Reference) =>
+const entitiesOf = (reference: Reference) =>
   Effect.map(entityOfKey(reference), (ofKey) => [
     entityOfRun(reference.workflow, reference.id),
     ofKey
@@ -42,14 +42,10 @@ const totalOf = (counts: ReadonlyArray<Count>, workflow: string, state: Work.Run
     counts.flatMap((each) => (each.workflow === workflow && each.state === state ? each.count : []))
   )
 
-export const checkWorkflow = (workflow: string, names: ReadonlyArray<string>) =>
+const checkWorkflow = (workflow: string, names: ReadonlyArray<string>) =>
   names.includes(workflow) ? Effect.void : notFound(`workflow ${JSON.stringify(workflow)}`, names)
 
-export const noSuchRun = (
-  { id, workflow }: Reference,
-  names: ReadonlyArray<string>,
-  similar?: string
-) =>
+const noSuchRun = ({ id, workflow }: Reference, names: ReadonlyArray<string>, similar?: string) =>
   Effect.andThen(
     checkWorkflow(workflow, names),
     notFound(`run of ${workflow} with the id or key ${JSON.stringify(id)}${didYouMean(similar)}`)

@@ -11,37 +11,25 @@ import * as Store from "./store.ts"
 import type { Receipt } from "../transact/commit.ts"
 import { IsBlock, IsInActivity } from "../storage/currentWork.ts"
 import { resultOf } from "../transact/block.ts"
-import { type FindWork, type Node, refuse, type Work } from "../transact/work.ts"
+import { type FindWork, type Node, refuse } from "../transact/work.ts"
 
 const annotations = Context.make(IsBlock, true) as Context.Context<never>
 
-/** On the engine of 0.1.0, a run has no replay, and each of its activities is a message. */
-export const findRun = (
-  node: Node,
-  context: Context.Context<never>,
-  findMessage: FindWork
-): Work | undefined => {
+export const findRun: FindWork = (node, context) => {
   const instance = Context.getOrUndefined(context, WorkflowInstance)
-  if (instance === undefined) return undefined
   const replay = Context.getOrUndefined(context, CurrentReplay)
+  if (instance === undefined || replay === undefined) return undefined
   return {
-    fence: () => {
-      if (!Context.get(context, IsInActivity)) return undefined
-      return replay ? fenceOfRun(node, replay, instance) : findMessage(node, context)?.fence()
-    },
+    fence: () =>
+      Context.get(context, IsInActivity) ? fenceOfRun(node, replay, instance) : undefined,
     transact: (block, commit) => {
       // An activity has an instance of its own.
-      const isInActivity = replay
-        ? replay.instance.completedDeferreds !== instance.completedDeferreds
-        : findMessage(node, context) !== undefined
-      if (isInActivity)
+      if (replay.instance.completedDeferreds !== instance.completedDeferreds)
         return refuse(
           "transact is refused inside an activity, since it is a step itself; return what it needs from the activity, and call it next"
         )
       const { error, name, success } = block
-      const execute = replay
-        ? Effect.flatMap(asStep(node, commit), (text) => resultOf(block, text))
-        : Effect.withFiber((fiber) => findMessage(node, fiber.context)!.transact(block, commit))
+      const execute = Effect.flatMap(asStep(node, commit), (text) => resultOf(block, text))
       return Activity.make({ name, success, error, execute, annotations }) as never
     }
   }

@@ -90,7 +90,10 @@ export const make = Effect.fnUntraced(function* (store: Store.Store) {
       for (const range of endedRanges(visit)) yield* sweep(range, { beforeMs, hasNews: true })
       return deleted
     }),
-    /** As `RunTable.replayTest`, but it reads only the runs that it is asked about. */
+    /**
+     * Returns a test of whether a replay may send a message or job again that ended at `endedMs`. Then its key is
+     * still needed. If `run` is undefined, an earlier release stored it, and any run before it may be its sender.
+     */
     replayTest: Effect.map(
       Effect.cached(oldestOpen),
       (oldest) => (run: string | null | undefined, endedMs: number) => {

@@ -13,7 +13,7 @@ import { secretsOfStep } from "../storage/values.ts"
 
 type Run = Store.Run
 
-export const stepsMax = 1000
+const stepsMax = 1000
 
 /** Whether the entry is a step of the workflow, and not the engine's own. */
 export const isStep = (step: Store.Step): step is Store.Step & Pick<Work.Step, "kind"> =>
@@ -97,7 +97,7 @@ const showStep = Effect.fnUntraced(function* (store: Store.Store, run: Run, step
 })
 
 /** The signals that a suspended run waits for. Its sleeps are steps already. */
-export const awaitedBy = ({ awaits = [] }: Pick<Run, "awaits">, sinceMs: number) =>
+const awaitedBy = ({ awaits = [] }: Pick<Run, "awaits">, sinceMs: number) =>
   awaits
     .filter((name) => !name.startsWith(sleepPrefix))
     .map((name): Work.Step => ({

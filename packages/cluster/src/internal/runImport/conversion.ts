@@ -2,15 +2,47 @@
  * Turns the requests and replies of one run into the documents of the journal (WF42). Values keep their JSON, with
  * its marks (FN30). It reads and writes nothing.
  */
+import type { RunState } from "@distri/core/cloud/workflows/Work"
 import type { Found } from "@distri/core/database/protocol/Documents"
 import * as JsonMarks from "@distri/core/rpc/codec/jsonMarks"
 import type * as Reply from "effect/cluster/Reply"
 import type { Request } from "../storage/collections.ts"
-import { interruptSignal, parentKey, sleepPrefix, timerType } from "../storage/effectInternals.ts"
-import { entityOfRun, envelopeOf, receiptKeyOf, timeOf } from "../storage/envelopes.ts"
+import {
+  interruptSignal,
+  parentKey,
+  sleepPrefix,
+  timerType,
+  workflowPrefix
+} from "../storage/effectInternals.ts"
+import { entityOfRun, envelopeOf, receiptKeyOf, shorten, timeOf } from "../storage/envelopes.ts"
+import { type Outcome, outcomeOfExit, outcomeOfResult } from "../workflows/outcomes.ts"
 import * as Store from "../workflows/store.ts"
-import { hasEnded, outcomeOf } from "./envelopes.ts"
-import { type Entry, movingCause } from "./runTable.ts"
+
+export interface OldRun {
+  /** The `entity` of its requests, and its id in the journal. */
+  readonly entity: string
+  readonly workflow: string
+  readonly executionId: string
+}
+
+const oldRun = (workflow: string, executionId: string): OldRun => ({
+  entity: entityOfRun(workflow, executionId),
+  workflow,
+  executionId
+})
+
+/** The run to which a request belongs. */
+export const runOf = (request: Request): OldRun => {
+  const { address, payload } = envelopeOf(request)
+  const workflow =
+    request.entityType === timerType
+      ? (payload as { readonly workflowName: string }).workflowName
+      : request.entityType.slice(workflowPrefix.length)
+  return oldRun(workflow, address.entityId)
+}
+
+/** The cause of the hold with which releases 0.2.0 to 0.6.0 stopped a run, in order to move it. */
+const movingCause = "it is being moved to the journal"
 
 /** A request with its reply. */
 export interface Stored extends Found<Request> {
@@ -37,6 +69,15 @@ const resultOf = ({ reply }: Stored): Result | undefined => {
   return exit._tag === "Failure" ? { _tag: "Complete", exit } : (exit.value as Result)
 }
 
+const outcomeOf = ({ reply }: Stored): Outcome => {
+  if (reply?._tag !== "WithExit") return { state: "running" }
+  const { exit } = reply
+  return exit._tag === "Failure" ? outcomeOfExit(exit) : outcomeOfResult(exit.value)
+}
+
+const hasEnded = (state: RunState): boolean =>
+  state === "completed" || state === "failed" || state === "cancelled"
+
 const startOf = ({ document, rev }: Stored) => ({
   from: document.position ?? rev,
   startedAt: timeOf(document._id)
@@ -47,13 +88,25 @@ const withTag = (all: ReadonlyArray<Stored>, tag: string) => all.filter((each) =
 const sleepOf = (run: string, timer: Stored): Store.Step => {
   const name = sleepPrefix + timer.payload["name"]
   const endedAt = Math.min(Store.never, timer.document.deliverAt)
-  return { _id: Store.stepId(run, "t", name), kind: "sleep", name, ...startOf(timer), endedAt }
+  return {
+    _id: Store.stepId(run, "t", name),
+    kind: "sleep",
+    name: shorten(name),
+    ...startOf(timer),
+    endedAt
+  }
 }
 
 const signalOf = (run: string, signal: Stored): Store.Step => {
   const name = signal.payload["name"] as string
   const exit = JsonMarks.stringify(signal.payload["exit"])
-  return { _id: Store.stepId(run, "s", name), kind: "signal", name, ...startOf(signal), exit }
+  return {
+    _id: Store.stepId(run, "s", name),
+    kind: "signal",
+    name: shorten(name),
+    ...startOf(signal),
+    exit
+  }
 }
 
 /** None for one that has left no trace. The journal runs it again. */
@@ -63,7 +116,7 @@ const activityOf = (run: string, activity: Stored): Array<Store.Step> => {
   const step = {
     _id: Store.stepId(run, "a", `${attempt}/${name}`),
     kind: isCompensation ? "compensation" : "activity",
-    name,
+    name: shorten(name),
     attempt,
     ...startOf(activity)
   } as const
@@ -100,7 +153,7 @@ interface Parent {
 }
 
 export interface Link {
-  readonly parent: string
+  readonly parent: OldRun
   readonly isDetached: boolean
 }
 
@@ -108,19 +161,17 @@ export interface Link {
 export const linksOf = (own: Stored, all: ReadonlyArray<Stored>): Array<Link> => {
   const parents = [own.payload[parentKey], ...withTag(all, "parent").map(({ payload }) => payload)]
   return (JsonMarks.withoutMarks(parents) as Array<Parent | null | undefined>).flatMap((each) =>
-    each
-      ? { parent: entityOfRun(each.workflowName, each.executionId), isDetached: !!each.detached }
-      : []
+    each ? { parent: oldRun(each.workflowName, each.executionId), isDetached: !!each.detached } : []
   )
 }
 
 /** The entry of a child in the journal of its parent. */
 export const childStepOf = (
-  child: Entry,
+  child: OldRun,
   own: Stored,
   { isDetached, parent }: Link
 ): Store.Step => ({
-  _id: Store.stepId(parent, "c", isDetached ? Store.detached(child.entity) : child.entity),
+  _id: Store.stepId(parent.entity, "c", isDetached ? Store.detached(child.entity) : child.entity),
   kind: "child",
   name: `${child.workflow}/${child.executionId}`,
   child: child.entity,
@@ -130,7 +181,7 @@ export const childStepOf = (
 /** Each run that may go on is due at once. Its replay finds what has come meanwhile, and what it waits for. */
 const standingOf = (own: Stored, all: ReadonlyArray<Stored>, isCancelled: boolean) => {
   const { awaits = [], lastReply } = own.document
-  const { state, cause, isDefect } = outcomeOf(own.reply)
+  const { state, cause, isDefect } = outcomeOf(own)
   const why = { ...(cause !== undefined && { cause }), ...(isDefect && { isDefect }) }
   if (hasEnded(state)) return { state, ...why, at: timeOf(lastReply!), ended: own.rev }
   // It may have cancelled its children or begun to compensate, and so must end as cancelled (WF65).
@@ -144,8 +195,8 @@ const standingOf = (own: Stored, all: ReadonlyArray<Stored>, isCancelled: boolea
   return { state, ...why, awaits, ...(result.failed && { isFailed: true, at: Store.never }) }
 }
 
-export const journalOf = (entry: Entry, own: Stored, all: ReadonlyArray<Stored>) => {
-  const { entity: _id, executionId: id, shard, workflow } = entry
+export const journalOf = (old: OldRun, own: Stored, all: ReadonlyArray<Stored>) => {
+  const { entity: _id, executionId: id, workflow } = old
   const { isCancelled, now, signals, sleeps } = waitsOf(_id, all)
   const standing = standingOf(own, all, isCancelled)
   const { [parentKey]: _, ...payload } = own.payload
@@ -153,9 +204,9 @@ export const journalOf = (entry: Entry, own: Stored, all: ReadonlyArray<Stored>)
   if (hasEnded(standing.state) || standing.state === "suspended")
     texts.push(Store.placeText(_id, "result", JsonMarks.stringify(resultOf(own))))
   const parents = linksOf(own, all).map(({ isDetached, parent }) =>
-    isDetached ? Store.detached(parent) : parent
+    isDetached ? Store.detached(parent.entity) : parent.entity
   )
-  const { deliveries, strikes } = own.document
+  const { deliveries, shard, strikes } = own.document
   const run: Store.Run = {
     _id,
     workflow,
