@@ -17,7 +17,7 @@ import {
 } from "../../caller/internal/gated.ts"
 import { derive, type Row, type Table } from "../../caller/internal/memberTable.ts"
 import type { Database } from "../Database.ts"
-import { rawOf, sources } from "../RawDatabase.ts"
+import { sources } from "../RawDatabase.ts"
 import { copiedDocuments, copying, mapping, needsNoCopy } from "./copies.ts"
 import { isSystemCollection } from "./systemCollections.ts"
 
@@ -104,6 +104,3 @@ export const mayWrite = ({ host }: Service, operations: ReadonlyArray<unknown>) 
   host?.gate.isGuarding
     ? gatedMethod(entranceOf(host.gate), () => Effect.void, { operations })()
     : Effect.void
-
-/** @deprecated Wrap the code in `asSystem`. Distri's own parts use `RawDatabase`. */
-export const withoutGate = rawOf
