@@ -117,10 +117,12 @@ onPostgres(simulated)("[WF42] runs that have ended keep their results, keys and 
     assert.deepEqual([short, large], [Exit.succeed("receipt"), Exit.succeed("é".repeat(5000))])
     assert.deepEqual(Exit.findErrorOption(failed!), Option.some("no money"))
     assert.deepEqual([Exit.hasDies(died!), Exit.hasInterrupts(cancelled!)], [true, true])
-    const shown = (yield* run(Effect.forEach(ids, (id) => describeRun(id, "Order")))).map((each) => ({
-      ...Struct.omit(each, ["stepCount"]),
-      steps: each.steps.filter(({ kind }) => kind === "activity")
-    }))
+    const shown = (yield* run(Effect.forEach(ids, (id) => describeRun(id, "Order")))).map(
+      (each) => ({
+        ...Struct.omit(each, ["stepCount"]),
+        steps: each.steps.filter(({ kind }) => kind === "activity")
+      })
+    )
     assert.deepEqual(JSON.parse(JSON.stringify(shown)), stored.shown)
     bank.isUp = true
     yield* run(Effect.andThen(steer("retry", "failed"), until("failed", "completed")))

@@ -47,7 +47,10 @@ export const run = Effect.fnUntraced(function* (seed: number) {
     }
     yield* sleepUntil(importAtMs)
     const sharding = { shardsPerGroup: 3 }
-    const runner = yield* Effect.raceFirst(Layer.build(ClusterDistri.layer({ lease: leaseMs, sharding })), watch(name))
+    const runner = yield* Effect.raceFirst(
+      Layer.build(ClusterDistri.layer({ lease: leaseMs, sharding })),
+      watch(name)
+    )
     isPartial.delete(name)
     yield* sleepUntil(workAtMs)
     yield* Effect.provideContext(Layer.build(program.layer), runner)
