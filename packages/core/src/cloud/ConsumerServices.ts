@@ -3,7 +3,6 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Schema from "effect/Schema"
-import { toWellFormed } from "@distri/store/value/Text"
 import type { WriteError } from "../database/protocol/DatabaseError.ts"
 import * as Rules from "../functions/pure/Consumer.ts"
 import * as Host from "../functions/Host.ts"
@@ -91,7 +90,7 @@ const describe = (status: Status, host: Host.Host): ConsumerStatus => {
       next: {
         id: next.id,
         ageMs: Math.max(0, nowMs - next.atMs),
-        json: toWellFormed(masker.json(JSON.parse(next.json), schema).slice(0, 2000))
+        json: masker.json(JSON.parse(next.json), schema).slice(0, 2000).toWellFormed()
       }
     }),
     ...(failure && { failure: { ...failure, message: masker.text(failure.message) } })

@@ -9,7 +9,6 @@
  * - A missing field resolves to `undefined`, and so does a path below a scalar.
  */
 import { pathMax } from "../command/Limits.ts"
-import { isWellFormed } from "../value/Canonical.ts"
 import { date, isObject } from "../value/Compare.ts"
 import type { Fields, Value } from "../value/Value.ts"
 
@@ -59,7 +58,7 @@ const parse = (text: string): Path | PathIssue => {
     if (name === "__proto__") return pathIssue("no field is named __proto__")
     if (name.startsWith("$")) return pathIssue("no field has a name that begins with $")
   }
-  if (!isWellFormed(text)) return pathIssue("the path has half of a character")
+  if (!text.isWellFormed()) return pathIssue("the path has half of a character")
   const segments = names.map((name) => ({
     name,
     index: parseArrayIndex(name),

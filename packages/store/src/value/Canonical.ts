@@ -19,7 +19,7 @@ import * as Fingerprint from "./Fingerprint.ts"
 import * as Issue from "./Issue.ts"
 import * as TextBuffer from "./TextBuffer.ts"
 
-export { isId, isName, isWellFormed, utf8Bytes } from "./Text.ts"
+export { isId, isName, utf8Bytes } from "./Text.ts"
 
 /** The output buffer, shared by all calls. `measure` and `serialize` clear it first. */
 const out = TextBuffer.make()
@@ -80,8 +80,7 @@ export const measure = (value: unknown): Measured | Issue.Issue => {
  */
 export const bytesAtMost = (value: unknown, depth = 1): number => {
   // A code unit takes at most 6 bytes (`\u0000`), and the quotes take 2.
-  // If the platform lacks `isWellFormed`, as older browsers do, every string counts as possibly invalid.
-  if (typeof value === "string") return value.isWellFormed?.() ? 6 * value.length + 2 : Infinity
+  if (typeof value === "string") return value.isWellFormed() ? 6 * value.length + 2 : Infinity
   if (value === null || typeof value === "boolean") return scalarMaxBytes
   if (Number.isFinite(isDate(value) ? value.getTime() : value)) return scalarMaxBytes
   if (typeof value !== "object" || depth > depthMax) return Infinity

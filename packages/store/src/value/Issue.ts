@@ -4,7 +4,6 @@
  * An issue can become part of a command's result, which the database stores. So field names are truncated,
  * and lone surrogates in them are replaced.
  */
-import { toWellFormed } from "./Text.ts"
 
 /** `path` is empty for the root value. `issue` is the message. @category models */
 export interface Issue {
@@ -36,4 +35,4 @@ const join = (segment: string, rest: string) =>
   rest === "" || rest.startsWith("[") ? segment + rest : `${segment}.${rest}`
 
 const truncate = (text: string, max: number) =>
-  toWellFormed(text.length > max ? `${text.slice(0, max)}…` : text)
+  (text.length > max ? `${text.slice(0, max)}…` : text).toWellFormed()

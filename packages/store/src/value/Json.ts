@@ -10,7 +10,6 @@
 import * as Base64 from "./Base64.ts"
 import { date, isDate, isPlain } from "./Compare.ts"
 import * as Issue from "./Issue.ts"
-import { isWellFormed } from "./Text.ts"
 import type { Fields, Value } from "./Value.ts"
 
 /** A successfully decoded value. @category models */
@@ -91,7 +90,7 @@ const read = (reader: Reader, json: unknown, depth: number): Value => {
     case "boolean":
       return json
     case "string":
-      return reader.options.checkTexts && !isWellFormed(json)
+      return reader.options.checkTexts && !json.isWellFormed()
         ? refuse(reader, "a text with half of a character")
         : json
     case "number":
@@ -145,7 +144,7 @@ const readFields = (reader: Reader, fields: Record<string, Value>, depth: number
 const readMember = (reader: Reader, name: string, member: unknown, depth: number): Value => {
   let value: Value = null
   if (name === "__proto__") refuse(reader, "a field named __proto__")
-  else if (reader.options.checkTexts && !isWellFormed(name))
+  else if (reader.options.checkTexts && !name.isWellFormed())
     refuse(reader, "a field name with half of a character")
   else value = read(reader, member, depth + 1)
   if (reader.issue !== undefined) reader.issue = Issue.inField(reader.issue, name)

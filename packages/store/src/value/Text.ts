@@ -1,3 +1,4 @@
+/// <reference lib="es2024.string" />
 /**
  * Measures and validates strings. The results decide which commands a node accepts, so they must be the same
  * in every release and runtime. The checks are written as loops, because ST5 forbids regular expressions.
@@ -14,20 +15,6 @@ export const utf8Bytes = (text: string): number => {
 export const extraBytes = (unit: number): number =>
   // A surrogate pair takes four bytes, so each half counts as two.
   unit < 0x80 ? 0 : unit < 0x800 || isSurrogate(unit) ? 1 : 2
-
-/** Whether `text` has no lone surrogates. @category predicates */
-export const isWellFormed = (text: string): boolean => findLoneSurrogate(text, 0) === text.length
-
-/** Replaces each lone surrogate with U+FFFD. @category combinators */
-export const toWellFormed = (text: string): string => {
-  let out = ""
-  let from = 0
-  for (let at = findLoneSurrogate(text, 0); at < text.length; at = findLoneSurrogate(text, from)) {
-    out += `${text.slice(from, at)}\ufffd`
-    from = at + 1
-  }
-  return from === 0 ? text : out + text.slice(from)
-}
 
 /** Whether JSON would escape any character of `text`, which must be well-formed. @category predicates */
 export const needsEscape = (text: string): boolean => {
@@ -46,7 +33,7 @@ export const isEscaped = (unit: number): boolean =>
  */
 export const isId = (text: unknown): text is string => {
   if (typeof text !== "string" || text.length === 0 || text.length > idMaxBytes) return false
-  return isAscii(text) || (isWellFormed(text) && utf8Bytes(text) <= idMaxBytes)
+  return isAscii(text) || (text.isWellFormed() && utf8Bytes(text) <= idMaxBytes)
 }
 
 /** Whether `text` is a valid collection or index name: `[A-Za-z][A-Za-z0-9_-]{0,63}`. @category predicates */
@@ -73,18 +60,6 @@ const backslash = 0x5c
 const hyphen = 0x2d
 const underscore = 0x5f
 
-/** The offset of the first lone surrogate at or after `from`, or `text.length` if there is none. */
-const findLoneSurrogate = (text: string, from: number): number => {
-  for (let at = from; at < text.length; at += 1) {
-    const unit = text.charCodeAt(at)
-    if (!isSurrogate(unit)) continue
-    if (isLowSurrogate(unit) || !isLowSurrogate(text.charCodeAt(at + 1))) return at
-    at += 1 // skips the low half of the pair
-  }
-  return text.length
-}
-
 const isSurrogate = (unit: number) => unit >= 0xd800 && unit < 0xe000
-const isLowSurrogate = (unit: number) => unit >= 0xdc00 && unit < 0xe000
 const isLetter = (unit: number) => (unit >= 0x41 && unit <= 0x5a) || (unit >= 0x61 && unit <= 0x7a)
 const isDigit = (unit: number) => unit >= 0x30 && unit <= 0x39

@@ -4,7 +4,7 @@
  * Concatenating small strings makes V8 build a rope, which costs more than the rest of
  * serialization. Most callers need only the size and a hash, so they never create the string.
  */
-import { extraBytes, isEscaped, isWellFormed } from "./Text.ts"
+import { extraBytes, isEscaped } from "./Text.ts"
 
 const initialUnits = 2 ** 14
 const retainedUnitsMax = 2 ** 20
@@ -66,7 +66,7 @@ export const putQuoted = (buffer: TextBuffer, text: string): boolean => {
   const isLong = text.length >= longLengthMin && text.length <= scratch.length
   const isPlain = isLong ? putPlainLong(buffer, text) : putPlain(buffer, text)
   if (!isPlain) {
-    if (!isWellFormed(text)) return false
+    if (!text.isWellFormed()) return false
     putEscaped(buffer, JSON.stringify(text))
     return true
   }

@@ -6,7 +6,7 @@
  * token from another collection or log can be rejected. Consumers store tokens, so this is a stored format.
  */
 import { start as beforeFirstEntry, type LogIndex } from "../value/LogIndex.ts"
-import { isName, isWellFormed } from "../value/Text.ts"
+import { isName } from "../value/Text.ts"
 import type { WatchPosition } from "./WatchPosition.ts"
 
 /** @category models */
@@ -31,7 +31,7 @@ export const decode = (text: string): Token | undefined => {
   const [prefix, uidText, indexText, opText, collection] = parts
   // The log's id may contain dots.
   const log = parts.slice(5).join(".")
-  if (prefix !== formatPrefix || !isName(collection) || log === "" || !isWellFormed(log))
+  if (prefix !== formatPrefix || !isName(collection) || log === "" || !log.isWellFormed())
     return undefined
   const [uid, index, op] = [parseBase36(uidText), parseBase36(indexText), parseBase36(opText)]
   if (uid === undefined || index === undefined || op === undefined) return undefined

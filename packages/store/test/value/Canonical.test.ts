@@ -187,7 +187,7 @@ describe("invalid values", () => {
   it("[ST6] an issue's path stays short for any field names", () => {
     const [path] = issueOf({ ["😀".repeat(100_000)]: { ["x".repeat(90)]: Number.NaN } })
     assert.isAtMost(path!.length, 300)
-    assert.isTrue(Canonical.isWellFormed(path!))
+    assert.isTrue(path!.isWellFormed())
   })
 
   it("[ST6] an issue does not affect the next value", () => {

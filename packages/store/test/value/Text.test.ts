@@ -27,13 +27,10 @@ const units = fc
   .map((some) => String.fromCharCode(...some))
 
 describe("strings", () => {
-  it("[ST6] isWellFormed and toWellFormed agree with the runtime", () => {
+  it("[ST6] utf8Bytes agrees with the runtime", () => {
     fc.assert(
       fc.property(units, (some) => {
-        const wellFormed = Buffer.from(some).toString()
-        assert.strictEqual(Text.isWellFormed(some), some === wellFormed)
-        assert.strictEqual(Text.toWellFormed(some), wellFormed)
-        assert.strictEqual(Text.utf8Bytes(wellFormed), Buffer.byteLength(some))
+        assert.strictEqual(Text.utf8Bytes(some.toWellFormed()), Buffer.byteLength(some))
       }),
       runs(1000)
     )
@@ -73,7 +70,7 @@ describe("strings", () => {
 describe("base64", () => {
   it("[ST6] matches the standard encoding", () => {
     fc.assert(
-      fc.property(fc.uint8Array({ maxLength: 20 }), (bytes) => {
+      fc.property(fc.uint8Array({ maxLength: 200, size: "max" }), (bytes) => {
         const written = Base64.encode(bytes)
         assert.strictEqual(written, Buffer.from(bytes).toString("base64"))
         assert.deepStrictEqual(Base64.decode(written), bytes)
@@ -85,8 +82,9 @@ describe("base64", () => {
   it("[ST6] decodes only the canonical form", () => {
     const near = fc.array(fc.constantFrom(..."AQg=/+-_é \n"), { maxLength: 8 })
     fc.assert(
-      fc.property(near, (parts) => {
-        const written = parts.join("")
+      // Effect gives a long text to the runtime's decoder.
+      fc.property(fc.constantFrom("", "AQID".repeat(40)), near, (start, parts) => {
+        const written = start + parts.join("")
         const read = Base64.decode(written)
         const bytes = Buffer.from(written, "base64")
         const right = bytes.toString("base64") === written
@@ -94,6 +92,8 @@ describe("base64", () => {
       }),
       runs(1000)
     )
+    for (const end of ["AR==", "AQJ=", "AQ==\r\n", "AQ", "AQ==AQ==", "-_-_"])
+      for (const start of ["", "AQID".repeat(40)]) assert.isUndefined(Base64.decode(start + end))
   })
 })
 

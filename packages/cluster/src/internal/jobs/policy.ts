@@ -1,6 +1,6 @@
+/// <reference lib="es2024.string" />
 /** Checks the flow control options of `Queue.make`, and gives them the form that workers use. */
 import * as Options from "@distri/core/Options"
-import { toWellFormed } from "@distri/store/value/Text"
 import * as Arr from "effect/Array"
 import * as Duration from "effect/Duration"
 import * as Predicate from "effect/Predicate"
@@ -66,7 +66,7 @@ export const checkGroup = (queue: string, source: string, group: unknown): strin
     throw new TypeError(
       `a group of the queue ${queue} has at most ${groupMaxLength} characters, but ${source} has ${group.length}`
     )
-  return toWellFormed(group)
+  return group.toWellFormed()
 }
 
 export const make = (queue: string, options: Queue.QueueOptions<any>): Policy => {

@@ -3,7 +3,6 @@ import { Masker } from "@distri/core/cloud/internal/failures/Masker"
 import { maskFor } from "@distri/core/cloud/internal/failures/output"
 import * as JsonMarks from "@distri/core/rpc/codec/jsonMarks"
 import * as Sha256 from "@distri/core/sha256"
-import { toWellFormed } from "@distri/store/value/Text"
 import * as Cause from "effect/Cause"
 import type * as Envelope from "effect/cluster/Envelope"
 import * as Snowflake from "effect/cluster/Snowflake"
@@ -41,8 +40,11 @@ export const entityOfRun = (workflow: string, executionId: string): string =>
 /** Makes a text fit for an operator and for the database, which refuses half a character. */
 export const shorten = (text: string): string =>
   text.length <= 2000
-    ? toWellFormed(text)
-    : `${toWellFormed(text.slice(0, 1999).replace(/[\uD800-\uDBFF]$/, ""))}…`
+    ? text.toWellFormed()
+    : `${text
+        .slice(0, 1999)
+        .replace(/[\uD800-\uDBFF]$/, "")
+        .toWellFormed()}…`
 
 /** Returns a test that holds once for each of the first thousand causes, so that a log is not flooded. */
 export const makeIsNew = () => {

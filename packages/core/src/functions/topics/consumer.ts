@@ -14,7 +14,6 @@ import * as Random from "effect/Random"
 import * as Result from "effect/Result"
 import { mutationsMax } from "@distri/store/command/Limits"
 import * as Tree from "@distri/store/tree/Tree"
-import { toWellFormed } from "@distri/store/value/Text"
 import * as WriteHold from "../../database/node/writeHold.ts"
 import type { Halt } from "../../Halt.ts"
 import { jsonText } from "../../rpc/codec/jsonText.ts"
@@ -215,7 +214,7 @@ const recordFailure = Effect.fnUntraced(function* (
   const error = Cause.squash(cause)
   const isRedirect = error instanceof Redirect
   const reason = isRedirect ? `${host.node} is ${error.reason}` : describe(error)
-  const message = toWellFormed(reason.slice(0, 500))
+  const message = reason.slice(0, 500).toWellFormed()
   const freed = { holder: null, failure: { count, message }, seenMs: host.nowMs() }
   yield* host.write(updateConsumer(id, { if: { holder: host.node, handled } }, freed))
   // A runner of `@distri/cluster` that starts or stops beside the consumer is no fault.

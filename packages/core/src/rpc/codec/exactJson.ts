@@ -93,12 +93,8 @@ const isDefined = Schema.makeFilter(
   (value: unknown) => value !== undefined || "JSON would lose undefined; send null"
 )
 
-/**
- * A call replaces half of a character with U+FFFD, except in an untyped part. An old browser lacks the method, and
- * leaves that to the node, which encodes a live payload again.
- */
-const hasLoneSurrogate = (leaf: unknown) =>
-  typeof leaf === "string" && (leaf as { isWellFormed?(): boolean }).isWellFormed?.() === false
+/** A call replaces half of a character with U+FFFD, except in an untyped part. */
+const hasLoneSurrogate = (leaf: unknown) => typeof leaf === "string" && !leaf.isWellFormed()
 
 const binaryOf = memoize(
   (ast: AST) => SchemaBinary.toCodec(withKeyOrder(codecOf(ast))) as unknown as Codec

@@ -1,9 +1,11 @@
+/// <reference lib="es2024.string" />
 /**
  * A call to the node in the caller's own process arrives as an object, and not as a frame (CL34). The node admits and
  * runs it like any other, so its head must be what a frame would have carried.
  */
-import { toWellFormed } from "@distri/store/value/Text"
 import type { RequestHead } from "../Wire.ts"
+
+const toWellFormed = (text: string) => text.toWellFormed()
 
 /** Returns a copy with only well-formed strings, as if `given` had been encoded in UTF-8 and decoded again. */
 export const asDecoded = (given: RequestHead): RequestHead => {
@@ -14,11 +16,11 @@ export const asDecoded = (given: RequestHead): RequestHead => {
     remainingMs: given.remainingMs,
     log: given.log,
     seen: given.seen,
-    idempotencyKey: idempotencyKey && toWellFormed(idempotencyKey),
+    idempotencyKey: idempotencyKey?.toWellFormed(),
     traceparent: given.traceparent,
     user: given.user,
     headers:
       headers && Object.fromEntries(Object.entries(headers).map((pair) => pair.map(toWellFormed))),
-    party: party && toWellFormed(party)
+    party: party?.toWellFormed()
   }
 }
