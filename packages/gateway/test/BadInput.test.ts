@@ -20,7 +20,7 @@ test("[GW2] a bad request gets a status, and problem JSON that names the cause",
     yield* refuses(400, "JSON", line, "{'item': 1")
     yield* refuses(400, "JSON", line)
     yield* refuses(400, "object", line, [])
-    yield* refuses(400, "UTF-16", line, Buffer.from("\ufeff{}", "utf16le"))
+    yield* refuses(400, "not text in UTF-8", line, Buffer.from("\ufeff{}", "utf16le"))
     yield* refuses(400, "", line, "[".repeat(20_000) + "]".repeat(20_000))
     yield* refuses(415, "Content-Encoding", line, {}, { "content-encoding": "gzip" })
   }

@@ -111,10 +111,12 @@ export const read = Effect.fnUntraced(function* (
     yield* Effect.logWarning(
       `every user of this machine can read the key file ${file}; change that with chmod 600`
     )
-  // PowerShell writes files as UTF-16, whose byte order mark begins with 0xff.
-  const decoder = new TextDecoder(bytes[0] === 0xff ? "utf-16le" : "utf-8")
+  const parsed = Result.try({
+    try: () => new TextDecoder("utf-8", { fatal: true }).decode(bytes),
+    catch: () => "it is not text in UTF-8; save it as UTF-8"
+  }).pipe(Result.flatMap(parse))
   return yield* Effect.mapError(
-    Effect.fromResult(parse(decoder.decode(bytes))),
+    Effect.fromResult(parsed),
     (issue) => new KeyFileDamaged({ source: `${source}, the file ${file},`, issue })
   )
 })

@@ -38,13 +38,12 @@ it.effect("reads key files as common editors and tools write them", () =>
   Effect.gen(function* () {
     const expected = yield* signersIn(`${one}\n${two}`)
     assert.strictEqual(new Set(expected).size, 2)
-    const utf16 = Buffer.from(`\ufeff${one}\r\n${two}\r\n`, "utf16le")
     const forms = [
       `${one}\n${two}\n`,
       `\ufeff ${one} \r\n\r\n${two}`,
       `${one}\n${two!.slice(0, -1)}`
     ]
-    for (const content of [...forms, utf16])
+    for (const content of forms)
       assert.deepStrictEqual(yield* signersIn(` ${yield* written(content)}\n`), expected)
     assert.deepStrictEqual(yield* signersIn(`${one} ${two}`), expected)
   })
@@ -76,6 +75,8 @@ it.effect("[SE7] the error for an invalid key explains the fix and does not quot
         for (const word of content.split(/\s+/).filter(({ length }) => length > 12))
           assert.notInclude(message, word)
     }
+    const utf16 = yield* written(Buffer.from(`\ufeff${one}\r\n`, "utf16le"))
+    assert.include((yield* Effect.flip(read(utf16))).message, "save it as UTF-8")
     const inFolder = yield* Effect.flip(read(yield* newFolder))
     assert.include(inFolder.message, "name the file in it")
   })
