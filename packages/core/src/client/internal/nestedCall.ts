@@ -1,5 +1,6 @@
 /** What a call inherits from the request whose handler makes it, beside the deadline, the user and the trace. */
 import * as Context from "effect/Context"
+import * as Hex from "effect/encoding/Hex"
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import * as SubscriptionRef from "effect/SubscriptionRef"
@@ -48,7 +49,7 @@ const deriveKey = (outer: Request, { caller, request: { body, target } }: CallSp
   const origin = [outer.service, outer.idempotencyKey, idOf(outer.user)]
   const identity = [origin, target.service, target.params, idOf(caller?.user)]
   const bytes = Sha256.of(JSON.stringify(identity), body).subarray(0, 16)
-  const text = Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("")
+  const text = Hex.encode(bytes)
   const counts = callCounts.get(outer) ?? new Map<string, number>()
   const count = (counts.get(text) ?? 0) + 1
   callCounts.set(outer, counts.set(text, count))

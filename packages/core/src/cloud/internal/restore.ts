@@ -1,11 +1,11 @@
 /** Turns the backup file of a starting node into the initial state of a new log. */
 import * as Effect from "effect/Effect"
+import * as Hex from "effect/encoding/Hex"
 import * as Stream from "effect/Stream"
 import * as Backup from "../../database/node/Backup.ts"
 import { initialStateIdOf } from "../../log/membership/initialState.ts"
 import { Disk } from "../../log/storage/Disk.ts"
 import { LogStorage } from "../../log/storage/LogStorage.ts"
-import { hex } from "../../log/storage/pure/SnapshotLayout.ts"
 import * as Sha256 from "../../sha256.ts"
 import { markIn } from "./storage/claim.ts"
 import type { Restored } from "./storage/restoreCheck.ts"
@@ -69,7 +69,7 @@ const verifyBackup = Effect.fnUntraced(function* (path: string) {
     })
   const { incarnation, snapshots } = yield* LogStorage
   // The node that creates the log runs `store` below, which reads the file again and expects the same bytes.
-  const expected = { bytes, digest: hex(fileHash.digest()) }
+  const expected = { bytes, digest: Hex.encode(fileHash.digest()) }
   return {
     id: stateDigest,
     index: version,

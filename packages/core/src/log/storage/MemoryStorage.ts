@@ -7,6 +7,7 @@
  */
 import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
+import * as Hex from "effect/encoding/Hex"
 import * as Layer from "effect/Layer"
 import * as Stream from "effect/Stream"
 import * as Sha256 from "../../sha256.ts"
@@ -19,7 +20,6 @@ import {
   withReferenced,
   type SnapshotRetention
 } from "./pure/SnapshotRetention.ts"
-import { hex } from "./pure/SnapshotLayout.ts"
 
 /**
  * @category configuration
@@ -51,7 +51,7 @@ export const make = Effect.fnUntraced(function* (options: Options = {}) {
   const snapshots = makeSnapshots(options.snapshotMaxBytes ?? 1024 * 1024 * 1024)
   return LogStorage.of({
     durability: "memory",
-    incarnation: hex(yield* random.randomBytes(8)),
+    incarnation: Hex.encode(yield* random.randomBytes(8)),
     begun: undefined,
     begin: (_log, { snapshot }) => Effect.sync(() => snapshots.retain(snapshot.reference)),
     write: (batches) =>
@@ -114,7 +114,7 @@ const makeSnapshots = (maxBytes: number) => {
         chunks.push(new Uint8Array(chunk))
         return Effect.void
       })
-      const stored: StoredSnapshot = { reference, bytes, digest: hex(hash.digest()) }
+      const stored: StoredSnapshot = { reference, bytes, digest: Hex.encode(hash.digest()) }
       yield* verifySnapshot(stored, expected)
       // The rest is synchronous, so the snapshot appears atomically (RL11).
       snapshots.set(reference, { stored, chunks })

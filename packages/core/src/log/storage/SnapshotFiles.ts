@@ -7,6 +7,7 @@
  * retained too. Recovery removes them at the next start.
  */
 import * as Effect from "effect/Effect"
+import * as Hex from "effect/encoding/Hex"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import * as Sha256 from "../../sha256.ts"
@@ -275,7 +276,7 @@ const writeChunks = Effect.fnUntraced(function* <E>(
   if (filledBytes > Layout.checksumBytes) yield* flush()
   const footer = {
     bytes: fileOffset - Layout.checksumBytes * chunksWritten,
-    digest: Layout.hex(hash.digest())
+    digest: Hex.encode(hash.digest())
   }
   yield* Effect.mapError(file.writeAt(fileOffset, Layout.encodeFooter(footer)), toWriteError)
   return footer

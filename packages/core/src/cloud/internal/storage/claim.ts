@@ -12,6 +12,7 @@ import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
 import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
+import * as Hex from "effect/encoding/Hex"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import * as Base from "@distri/store/state/Base"
@@ -20,7 +21,6 @@ import * as Tree from "@distri/store/tree/Tree"
 import { Database } from "../../../database/node/Database.ts"
 import { collection } from "../../../database/node/storageRecords.ts"
 import { ReplicatedLog } from "../../../log/ReplicatedLog.ts"
-import { hex } from "../../../log/storage/pure/SnapshotLayout.ts"
 import { monotonicMs } from "../../../monotonicMs.ts"
 import * as Sha256 from "../../../sha256.ts"
 import { readOwnership } from "../../../storage/History.ts"
@@ -52,7 +52,7 @@ const ownerKey = Ownership.key
 export const RenewalMs = Context.Reference("@distri/core/RenewalMs", { defaultValue: () => 60_000 })
 
 export const cloudId = ReplicatedLog.use(({ identity }) =>
-  Effect.map(identity, (id) => hex(Sha256.of(id)).slice(0, 12))
+  Effect.map(identity, (id) => Hex.encode(Sha256.of(id)).slice(0, 12))
 )
 
 /** `seen` is the node's own, and lasts from one claim to the next. */

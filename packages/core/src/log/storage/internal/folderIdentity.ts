@@ -9,9 +9,9 @@
  */
 import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
+import * as Hex from "effect/encoding/Hex"
 import { decodeIdentity, encodeIdentity, type Identity } from "../pure/Identity.ts"
 import { formatVersion } from "../pure/FormatMarker.ts"
-import { hex } from "../pure/SnapshotLayout.ts"
 import { ForeignFolder, NewerFormat } from "../StorageOpenError.ts"
 import {
   damagedFolderNumber,
@@ -64,7 +64,7 @@ export const createIdentity = Effect.fnUntraced(function* (
   quarantineNumber = 0
 ) {
   const random = yield* SecureRandom.SecureRandom
-  const incarnation = hex(yield* random.randomBytes(8))
+  const incarnation = Hex.encode(yield* random.randomBytes(8))
   const identity: Identity = { ...owner, incarnation, quarantineNumber }
   yield* replaceFile(folder, fileName, encodeIdentity(identity))
   return identity

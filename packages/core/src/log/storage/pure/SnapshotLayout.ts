@@ -5,6 +5,7 @@
  * This is a stored format: a change needs a new `formatVersion`.
  */
 import * as Crc32c from "@distri/store/value/Crc32c"
+import * as Hex from "effect/encoding/Hex"
 import {
   formatVersion,
   magicNumbers,
@@ -90,8 +91,5 @@ export const decodeFooter = (footer: Uint8Array, fileSize: number): Footer | und
   const bytes =
     view.getUint32(footerLengthAt, true) + view.getUint32(footerLengthAt + 4, true) * 2 ** 32
   if (fileBytes(bytes) !== fileSize) return undefined
-  return { bytes, digest: hex(footer.subarray(footerDigestAt, footerChecksumAt)) }
+  return { bytes, digest: Hex.encode(footer.subarray(footerDigestAt, footerChecksumAt)) }
 }
-
-export const hex = (bytes: Uint8Array): string =>
-  Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("")
