@@ -118,12 +118,15 @@ test("[GW71] a URL or a form gives the value that was sent, or is refused", func
   assert.deepStrictEqual(both.json, { ids: ["a"], nick: "b", bio: "é=5% +", amount: 1e21 })
   const latin = { "content-type": `${form["content-type"]}; Charset="ISO-8859-1"` }
   assert.deepStrictEqual((yield* send("POST /edit", "bio=caf%E9", latin)).json, { bio: "café" })
-  for (const body of [
-    "bio=caf%E9&charset=windows-1252",
+  yield* refuses(
+    400,
+    "charset in its Content-Type",
+    "POST /edit",
     "_charset_=latin1&bio=caf%E9",
-    "bio=caf%C3%A9&charset=latin1"
-  ])
-    assert.deepStrictEqual((yield* send("POST /edit", body, form)).json, { bio: "café" })
+    form
+  )
+  const unknown = { "content-type": `${form["content-type"]}; charset=klingon` }
+  yield* refuses(400, "charset in its Content-Type", "POST /edit", "bio=caf%C3%A9", unknown)
   assert.strictEqual((yield* send("GET /find/1?amount2=3")).status, 200)
   assert.deepStrictEqual((yield* send("POST /add", {})).json.issues, [
     { path: ["name"], message: "is required" }
@@ -166,7 +169,7 @@ test("[GW76] a form fills a record, and has checkboxes", function* () {
 
 test("[GW73] the type of a file keeps its parameters, in both directions", function* () {
   const { send } = yield* start()
-  for (const [sent, kept, served = kept.replaceAll(";", "; ")] of [
+  for (const [sent, kept, served = kept.replace(";", "; ")] of [
     [`Text/Plain ; Charset="UTF-8";`, "text/plain;charset=utf-8"],
     ["video/webm;codecs=vp8,opus", `video/webm;codecs="vp8,opus"`],
     [
@@ -174,7 +177,9 @@ test("[GW73] the type of a file keeps its parameters, in both directions", funct
       `video/mp4;codecs="avc1.42E01E, mp4a";a=script`
     ],
     ["text/javascript;a=b", "text/javascript;a=b", "application/octet-stream"],
-    ["text/plain;a=b,text/html", "text/plain", "application/octet-stream"]
+    ["text/plain;a=b,text/html", `text/plain;a="b,text/html"`],
+    [`text/plain;a="\\",text/html`, `text/plain;a="\\",text/html"`],
+    ["text/plain,text/html", "text/plain,text/html", "application/octet-stream"]
   ] as const) {
     const raw = yield* send("POST /call/Attach", "x", { "content-type": sent })
     const inForm = yield* send(...multipart("", sent))

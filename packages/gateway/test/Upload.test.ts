@@ -108,7 +108,8 @@ long(testBoth)(
       [["abc", { "content-type": "application/x-www-form-urlencoded" }], "", bytes, 3],
       [["abc", {}], "", bytes, 3],
       [["", named("filename*=UTF-8''a%2F%C3%BC.txt")], "ü.txt", bytes, 0],
-      [[utf8("abc"), named('filename="\xc3\xbc b.txt"')], "ü b.txt", bytes, 3]
+      // Node.js sends this name in UTF-8 before a body of text, and in Latin-1 before bytes.
+      [["abc", named('filename="\xc3\xbc b.txt"')], "ü b.txt", bytes, 3]
     ] as const)
       assert.deepStrictEqual((yield* send("PUT /albums/1?caption=hi", body, headers)).json, {
         album: 1,
@@ -117,6 +118,13 @@ long(testBoth)(
         type,
         size
       })
+    const latin1 = yield* send(
+      "PUT /albums/1?caption=hi",
+      utf8("abc"),
+      named('filename="\xc3\xbc.txt"')
+    )
+    assert.strictEqual(latin1.status, 400)
+    assert.include(latin1.json.detail, "filename*=UTF-8''")
   }
 )
 

@@ -7,14 +7,11 @@ export type Parameter = readonly [name: string, text: string]
 export const notText = (name: string) =>
   `the parameter "${name.slice(0, 64)}" is not text in UTF-8; encode it so, or name a form's charset in its Content-Type`
 
-/** The function returns undefined for bytes that are not of `charset`. An unknown charset counts as UTF-8. */
+/** The function returns undefined for bytes that are not of `charset`, and if `charset` is unknown. */
 export const textDecoder = (charset = "utf-8") => {
-  const options = { fatal: true, ignoreBOM: true }
-  const decoder = Result.getOrElse(
-    Result.try(() => new TextDecoder(charset, options)),
-    () => new TextDecoder("utf-8", options)
-  )
-  return (bytes: Uint8Array) => Result.getOrUndefined(Result.try(() => decoder.decode(bytes)))
+  const decoder = Result.try(() => new TextDecoder(charset, { fatal: true, ignoreBOM: true }))
+  return (bytes: Uint8Array) =>
+    Result.getOrUndefined(Result.flatMap(decoder, (known) => Result.try(() => known.decode(bytes))))
 }
 
 const utf8 = textDecoder()
@@ -40,10 +37,3 @@ export const parse = (
   }
   return Result.succeed(parameters)
 }
-
-/** A browser names no charset in the type of a form. A page that is not in UTF-8 may name it in a field instead. */
-export const parseForm = (source: string, charset: string | undefined) =>
-  Result.orElse(parse(source, textDecoder(charset)), (problem) => {
-    const named = /(?:^|&)(?:_charset_|charset)=([\w-]+)/.exec(source)?.[1]
-    return named === undefined ? Result.fail(problem) : parse(source, textDecoder(named))
-  })

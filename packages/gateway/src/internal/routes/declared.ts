@@ -120,8 +120,8 @@ const formIn = (body: Uint8Array, exchange: Exchange) => {
   const source = Buffer.from(body)
     .toString("latin1")
     .replace(/^\xef\xbb\xbf/, "")
-  const charset = MediaType.parse(type)?.parameters.get("charset")
-  return noForm.test(source) ? undefined : UrlEncoded.parseForm(source, charset)
+  const charset = MediaType.parse(type)?.params.get("charset") ?? undefined
+  return noForm.test(source) ? undefined : UrlEncoded.parse(source, UrlEncoded.textDecoder(charset))
 }
 
 type Decode = NonNullable<Route["decode"]>

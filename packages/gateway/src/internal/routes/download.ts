@@ -41,7 +41,7 @@ const shown =
 
 export const headersOf = ({ name = "", type: given }: Head): Headers => {
   const parsed = MediaType.parse(given)
-  const type = parsed && !code.test(parsed.essence) ? MediaType.format(parsed, "; ") : bytesType
+  const type = parsed && !code.test(parsed.essence) ? String(parsed).replace(";", "; ") : bytesType
   // Proxies limit the size of headers. The end of a name has its extension.
   const encoded = encodeURIComponent(baseName(name.slice(-255))).replaceAll(
     /['()*]/g,

@@ -22,6 +22,7 @@ import * as MediaType from "../http/mediaType.ts"
 import { badRequest, Problem } from "../http/problem.ts"
 import { requestTimedOut, requestTimeoutMs } from "../http/requestBody.ts"
 import type { Operation } from "../http/route.ts"
+import { textDecoder } from "../http/urlEncoded.ts"
 import * as UrlFields from "../http/urlFields.ts"
 import { emptyObject, invalidPayload, payloadDecoder, urlDecoder } from "./payload.ts"
 
@@ -153,6 +154,7 @@ const openRaw = Effect.fnUntraced(function* (
 ): Effect.fn.Return<Opened, Problem> {
   const next = Effect.suspend(() => exchange.body.next())
   const name = fileNameIn(exchange.header("content-disposition") ?? "")
+  if (name === undefined) return yield* Effect.fail(nameNotText)
   const type = MediaType.normalize(contentType)
   // A page's form has this type by mistake, and `curl --data-binary` by default.
   const isUrlEncoded = type.startsWith("application/x-www-form-urlencoded")
@@ -171,11 +173,16 @@ const formWithoutFile = new Problem(
   415,
   'this form sends only the name of its file; give it enctype="multipart/form-data"'
 )
+const nameNotText = badRequest(
+  "the file's name is not text in UTF-8; send it percent-encoded, as in filename*=UTF-8''caf%C3%A9.png"
+)
 const noFile = badRequest(
   "the request has no file; send a form (curl -F), or the file as the body, with its Content-Type"
 )
 
-/** Reads `attachment; filename="NAME"`, and the percent-encoded `filename*` of RFC 8187. */
+const utf8 = textDecoder()
+
+/** Reads `attachment; filename="NAME"`, and the percent-encoded `filename*` of RFC 8187. Undefined unless it is UTF-8. */
 const fileNameIn = (header: string) => {
   const encoded = /filename\*=utf-8'[^']*'([^;\s]+)/i.exec(header)?.[1]
   if (encoded)
@@ -186,9 +193,8 @@ const fileNameIn = (header: string) => {
   const [, quoted, plain = ""] = /filename=(?:"((?:\\.|[^"\\])*)"|([^;\s]+))/i.exec(header) ?? []
   // Any other backslash is that of a path on Windows.
   const name = quoted?.replaceAll('\\"', '"') ?? plain
-  // A header is read as Latin-1, but curl sends UTF-8.
-  const asUtf8 = Buffer.from(name, "latin1").toString()
-  return asUtf8.includes("\ufffd") ? name : asUtf8
+  // Each character of a header is one byte.
+  return utf8(Buffer.from(name, "latin1"))
 }
 
 /** For OpenAPI. The file is the last field, since generated clients keep the order. */
