@@ -1,4 +1,5 @@
 /** Formats what commands print: results as text or JSON, tables, quantities, help and suggestions. */
+import { similarName } from "@distri/core/similarName"
 import { displayWidth } from "effect/cli/CliOutput"
 import * as Command from "effect/cli/Command"
 import * as GlobalFlag from "effect/cli/GlobalFlag"
@@ -109,25 +110,10 @@ export const describe =
 
 /** Fails because `name` is unknown. The error suggests a similar name from `known`, or else lists them. */
 export const notFound = (kind: string, name: string, known: ReadonlyArray<string>) => {
-  const distances = known.map((other) => editDistance(name.toLowerCase(), other.toLowerCase()))
-  const minDistance = Math.min(...distances)
+  const similar = similarName(name, known)
   const hint =
-    minDistance <= Math.min(2, name.length / 2)
-      ? `did you mean "${known[distances.indexOf(minDistance)]}"?`
+    similar !== undefined
+      ? `did you mean "${similar}"?`
       : `known: ${known.slice(0, 20).join(", ") || "none"}${known.length > 20 ? ", ..." : ""}`
   return failCommand(`there is no ${kind} "${name}"; ${hint}`)
-}
-
-/** The Levenshtein distance. */
-const editDistance = (a: string, b: string): number => {
-  let previousRow = Array.from({ length: b.length + 1 }, (_, at) => at)
-  for (let i = 0; i < a.length; i += 1) {
-    const row = [i + 1]
-    for (let j = 0; j < b.length; j += 1)
-      row.push(
-        Math.min(row[j]! + 1, previousRow[j + 1]! + 1, previousRow[j]! + (a[i] === b[j] ? 0 : 1))
-      )
-    previousRow = row
-  }
-  return previousRow[b.length]!
 }
