@@ -239,7 +239,7 @@ const askForUser = (service: string) =>
   )
 
 const linesOf = (chunks: Files.Bytes): Files.Bytes =>
-  decode(chunks, "utf-8").pipe(
+  decode(chunks).pipe(
     Stream.splitLines,
     Stream.filter((line) => line.trim() !== ""),
     Stream.map((line) => Buffer.from(line))

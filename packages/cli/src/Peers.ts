@@ -15,10 +15,11 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
-import { text as readText } from "node:stream/consumers"
 import { readCloudKey } from "./ClientKey.ts"
 import { type AddressFlag, clientLayer, seeds } from "./Connection.ts"
+import * as Files from "./Files.ts"
 import { durationFlag } from "./Flags.ts"
+import { decode } from "./formats/text.ts"
 import { describe, formatBytes, note, report } from "./Output.ts"
 import { folder, resolveHome } from "./PeerFlags.ts"
 import { failCommand } from "./Program.ts"
@@ -51,12 +52,6 @@ export const invite = Command.make(
   )
 )
 
-/** Removes NUL bytes, because PowerShell writes files as UTF-16. */
-const readStdin = Effect.map(
-  Effect.promise(() => readText(process.stdin)),
-  (text) => text.replaceAll("\0", "")
-)
-
 export const enrol = Command.make(
   "enrol",
   {
@@ -76,7 +71,7 @@ export const enrol = Command.make(
     if (inviteParts.length === 0 && process.stdin.isTTY)
       return yield* failCommand("give the invite: distri enrol INVITE, or distri enrol < FILE")
     // An invite has no spaces, but one that an email has wrapped arrives as several arguments.
-    const inviteText = inviteParts.join("") || (yield* readStdin)
+    const inviteText = inviteParts.join("") || (yield* Stream.mkString(decode(Files.read("-"))))
     const home = yield* resolveHome(folder)
     const { id, name } = yield* NodePeer.enrol(inviteText, { ...home, again })
     yield* report(

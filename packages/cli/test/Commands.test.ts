@@ -63,7 +63,7 @@ it.live("[CM2] shows nodes and services, calls each kind of service, and suggest
     assert.strictEqual(yield* text("call Sum - --stream lines", { stdin: "1\r\n2\r\n" }), "3")
     assert.match(
       yield* error("call Sum - --stream lines", { stdin }),
-      /not valid UTF-8; save it as UTF-8\s*$/
+      /not text in UTF-8; save it as UTF-8\s*$/
     )
     assert.include(yield* error("call Sum 1"), "add --stream")
     assert.include(yield* error("call eho"), 'did you mean "Echo"?')

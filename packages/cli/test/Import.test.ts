@@ -20,9 +20,6 @@ it.live("prints equal documents equally, whatever the order of their fields", ()
 type Input = string | Uint8Array
 
 it.live.each<readonly [name: string, input: Input, document?: object, flags?: string]>([
-  ["UTF-16", Buffer.from(`\uFEFF${csv}`, "utf16le")],
-  ["UTF-16BE without a byte order mark", Buffer.from(csv, "utf16le").swap16()],
-  ["Windows-1252", Buffer.from(csv, "latin1"), lamp, "--encoding windows-1252"],
   [
     "amounts, day numbers and a total",
     "n,sold\n($4.25),46053\nTotal,",
@@ -30,7 +27,6 @@ it.live.each<readonly [name: string, input: Input, document?: object, flags?: st
     "--type n=number,sold=date --last-line 2"
   ],
   ["the euro sign of Windows", Buffer.from("a\n\x80", "latin1"), { a: "€" }, "--encoding cp1252"],
-  ["gzip", gzipSync(csv)],
   ["a line of spaces in an export", "_id,a\n  \nx, \n\t\n", { _id: "x", a: " " }],
   [
     "semicolons and a title",
@@ -47,6 +43,7 @@ it.live.each<readonly [name: string, input: Input, document?: object, flags?: st
   ["a row without its last cells", "a,b,c\n1,2", { a: 1, b: 2 }, "--ragged"],
   ["an apostrophe outside an export", "a\n'=1", { a: "'=1" }],
   ["spaces beside a padded column", "a, b\n x, y", { a: " x", b: "y" }],
+  ["full-width digits", "n\n－１２．５", { n: -12.5 }, "--type n=number"],
   ["a second header", "a,b\n1,x\na,b", { a: 1, b: "x" }],
   ["a row of an export that equals the header", "_id,v\n_id,v", { _id: "_id", v: "v" }],
   ["two exports in one file", "\uFEFF_id,v\na,b\n\uFEFF_id,v", { _id: "a", v: "b" }],
@@ -128,6 +125,38 @@ it.live.each<readonly [name: string, input: Input, document?: object, flags?: st
   )
 )
 
+const utf16le = (source: string) => Buffer.from(source, "utf16le")
+
+// Without a byte order mark, most of these are also valid UTF-8 in UTF-16.
+const sources = [
+  ["a,b\r\n1,x\r\n", { a: 1, b: "x" }],
+  ['"a","b"\n1,"x"', { a: 1, b: "x" }],
+  ['\n{"a":1}\n', { a: 1 }],
+  ["имя\nя", { имя: "я" }],
+  [csv, lamp]
+] as const
+
+it.live.each<readonly [encoding: string, input: Input, document: object]>([
+  ["windows-1252", Buffer.from(csv, "latin1"), lamp],
+  ["windows-1252", Buffer.from('{"a":"é"}', "latin1"), { a: "é" }],
+  ...sources.flatMap(([source, document]) =>
+    [source, `\uFEFF${source}`].flatMap((marked) => [
+      ["utf-16le", utf16le(marked), document] as const,
+      ["utf-16be", utf16le(marked).swap16(), document] as const
+    ])
+  )
+])("[CM6] reads %s only with --encoding, and says so (%#)", ([encoding, stdin, document]) =>
+  Effect.gen(function* () {
+    assert.include(
+      yield* error("db import items", { stdin }),
+      "name its encoding, as in --encoding"
+    )
+    assert.deepStrictEqual(yield* json(`db import items --encoding ${encoding}`, { stdin }), [
+      document
+    ])
+  })
+)
+
 it.live.each<readonly [says: string, input: Input, flags?: string]>([
   ['line 2, column "a": "01/02/2026" is ambiguous; add --date-order', "a\n01/02/2026"],
   ['"1.234" is ambiguous; add --decimal', "a;b\n1.234;x"],
@@ -142,17 +171,21 @@ it.live.each<readonly [says: string, input: Input, flags?: string]>([
   ["unknown type or layout", "a.int()\n1"],
   ["unknown type or layout", "a.date(2006-02-01)\n2026-01-02"],
   ["may be data or a second header", "a,b\nx,y\na,b"],
-  ["add --encoding utf-16le", Buffer.from("имя,город\nя,тут", "utf16le")],
-  ["leave out --encoding", `\uFEFF${csv}`, "--encoding windows-1252"],
+  ["Unpack a compressed file first", gzipSync(csv)],
+  ["Unpack a compressed file first", gzipSync(csv), "--encoding windows-1252"],
+  ["not text in UTF-8", Buffer.from("a\nä").subarray(0, -1)],
+  ["not text in UTF-16LE", Buffer.from(`\uFEFF${csv}`, "utf16le").swap16(), "--encoding utf-16"],
+  ["a column's name has a NUL", "Stock\na\0,b\n1,2"],
   ['b: the field "a" occurs twice', '{"b":{"a":1,"\\u0061":2}}'],
   ["is invalid", '{"a":{"$numberDouble":"0x10"}}'],
   ['line 5, column "a": "N/A" does not match', 'a.number(),b\n1,"x\ny"\n2,x\nN/A,x'],
   ['"2026-02-30" does not match', "a.date()\n2026-01-30\n2026-02-30\n2026-03-30"],
   ['line 3: "z" has no column name', "a,b\nv,w\nx,y,z"],
+  ["line 2 looks like units", "a,b,c\n,kg,$\nx,1,2.5\ny,3,4"],
+  ['"10²" does not match', "a.number()\n10²"],
   ["looks like data", "lamp,1\ndesk,2"],
   ["is reserved", "__proto__.a,b\n1,2"],
-  ["--encoding windows-1252", Buffer.from(csv, "latin1")],
-  ["save it as CSV", "PK\x03\x04"],
+  ["save a spreadsheet as CSV", "PK\x03\x04\x14\0"],
   ["skip it with --last-line 2", "a,b\nx,1\nTotal,1"],
   ["line 3 looks like a total", "a;b;c\nx;y;1\nSumme;;35,50"],
   ["--last-line 2, or import it with --last-line 4", "a,b\nx,1\nTotal,1\nAll in euros"],
@@ -184,6 +217,16 @@ it.live.each([
   Effect.map(error(`db import items ${flags}`.trim(), { stdin }), (message) =>
     assert.include(message, says)
   )
+)
+
+it.live.each([
+  ["a,b\n,kg\nx,1\ny,2", "--header-line 1"],
+  ["a,b\n,N/A\nx,1\ny,2", "--empty N/A"],
+  ["a,b\nw,N/A\nx,1\ny,2", ""],
+  ["_id,b\n,kg\nx,1\ny,2", ""],
+  ["b\nN/A\n1\n2", ""]
+] as const)("imports a first row that only resembles units: %j", ([stdin, flags]) =>
+  Effect.map(json(`db import items ${flags}`.trim(), { stdin }), (all) => assert.lengthOf(all, 3))
 )
 
 it.live("[CM13] [CM20] says what it inferred, and why a column stays text", () =>

@@ -13,6 +13,7 @@ import * as path from "node:path"
 import { buffer, text } from "node:stream/consumers"
 import { newFolder } from "../../harness/newFolder.ts"
 import { newSecret, startCloud } from "../../harness/peer/cloud.ts"
+import { commands } from "./inProcess.ts"
 
 const bin = path.resolve(import.meta.dirname, "../src/bin.ts")
 
@@ -72,4 +73,11 @@ it.live("invite, enrol, share, peers and view take a file to another peer and ba
       `ana  ${ana.id}\n  cat.jpg  301 kB\nben  ${ben.id}\n  dog.jpg  301 kB\n`
     )
   })
+)
+
+it.live("enrol asks for an invite in UTF-8", () =>
+  Effect.map(
+    commands().error("enrol", { stdin: Buffer.from("\uFEFFinvite", "utf16le") }),
+    (message) => assert.include(message, "save it as UTF-8")
+  )
 )

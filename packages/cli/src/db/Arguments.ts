@@ -10,7 +10,7 @@ import { hasReplied, discoverStats } from "../Connection.ts"
 import * as Files from "../Files.ts"
 import { argument, booleanFlag, countFlag, listFlag, optionalArgument } from "../Flags.ts"
 import { parse } from "../formats/extendedJson.ts"
-import { openText } from "../formats/text.ts"
+import { decode } from "../formats/text.ts"
 import { note, notFound } from "../Output.ts"
 import { failCommand } from "../Program.ts"
 import { describeDocuments } from "./schema/records.ts"
@@ -35,8 +35,7 @@ const objectMaxMiB = 4
 /** Parses a JSON object from `source`: the JSON itself, `@FILE` or `-`. `label` prefixes a parse error. */
 export const readObject = Effect.fnUntraced(function* (label: string, source = "{}") {
   const bytes = yield* Files.readAll(Files.readArgument(source), objectMaxMiB)
-  const { text } = yield* openText(Stream.make(bytes))
-  return yield* parse(yield* Stream.mkString(text)).pipe(
+  return yield* parse(yield* Stream.mkString(decode(Stream.make(bytes)))).pipe(
     Effect.catch((issue) => failCommand(`${label}: ${issue}`))
   )
 })

@@ -22,7 +22,7 @@ import { booleanFlag, optionalArgument, optionalFlag, textFlag } from "../Flags.
 import { type ColumnSchema, csvFlags, type CsvOptions, fromCsv } from "../formats/csvReader.ts"
 import { fromJson, type LocatedDocument, toLines } from "../formats/jsonRecords.ts"
 import { idFieldAmong } from "../formats/names.ts"
-import { openText, type Text } from "../formats/text.ts"
+import { decode, notText, type Text } from "../formats/text.ts"
 import { describe, note, formatNumber, plural, report } from "../Output.ts"
 import { StandardStreams, type UserError, failCommand } from "../Program.ts"
 import * as Progress from "../Progress.ts"
@@ -42,7 +42,7 @@ type Records = Stream.Stream<LocatedDocument, UserError>
 
 interface ReadOptions {
   readonly csv: CsvOptions
-  readonly encoding: string | undefined
+  readonly encoding: string
   readonly format: string | undefined
   readonly idField: string | undefined
   readonly isUpdate: boolean
@@ -53,7 +53,7 @@ export const importCommand = Command.make(
   "import",
   {
     collection,
-    file: optionalArgument("FILE", "The file, which may be gzipped. Default: standard input"),
+    file: optionalArgument("FILE", "The file. Default: standard input"),
     onConflict: optionalFlag(
       Flag.Literals("on-conflict", ["fail", "keep", "replace", "update"]),
       "What to do if a document with the same id exists. replace overwrites the whole document, and update only the fields that the file has. Default: fail"
@@ -79,10 +79,14 @@ export const importCommand = Command.make(
       Flag.Literals("format", ["jsonl", "json", "csv"]),
       "The input format. Default: detected"
     ),
-    encoding: textFlag(
-      "encoding",
-      "NAME",
-      "The text encoding, such as windows-1252. Default: UTF-8 or UTF-16, detected"
+    encoding: Flag.String("encoding").pipe(
+      Flag.withMetavar("NAME"),
+      Flag.mapTryCatch(
+        (name) => new TextDecoder(name).encoding,
+        () => "an encoding such as windows-1252, utf-16le, macintosh or shift_jis"
+      ),
+      Flag.withDefault("utf-8"),
+      Flag.withDescription("The text encoding, such as windows-1252 or utf-16le. Default: UTF-8")
     ),
     csv: csvFlags,
     unchecked
@@ -146,6 +150,7 @@ export const importCommand = Command.make(
     "distri db import users users.jsonl",
     "distri db import products prices.csv --dry-run | head",
     "distri db import products prices.csv --id sku --type zip=string --on-conflict update",
+    "gunzip < users.jsonl.gz | distri db import users",
     "mongoexport --db shop --collection orders | distri db import orders"
   )
 )
@@ -176,18 +181,26 @@ const readRecords = Effect.fnUntraced(function* (
   return { isCsv, records: types ? yield* applySchema(identified, types, options) : identified }
 })
 
-/** Detects the encoding and the format, and says on stderr what it found (CM13). */
+const encodingAdvice =
+  "name its encoding, as in --encoding windows-1252 or --encoding utf-16le. Unpack a compressed file first, and save a spreadsheet as CSV"
+
+/**
+ * Neither CSV nor JSON has these in its first line, or directly after a line feed that ends it. UTF-16 in another
+ * encoding does, though its bytes may be valid there.
+ */
+const misreadStart = /^[^\r\n]*[\r\n]?[\0\ufffe]/
+
+/** Detects the format, and says on stderr what it found (CM13). */
 const openRecords = Effect.fnUntraced(function* (
   file: string,
   schema: ColumnSchema | undefined,
-  { csv, encoding: givenEncoding, format, idField }: ReadOptions
+  { csv, encoding, format, idField }: ReadOptions
 ) {
   const isRegularFile = (yield* Files.sizeOf(file)) !== undefined
-  const { encoding, start, text } = yield* openText(
-    isRegularFile ? Files.read(file) : yield* Files.spool(Files.read(file)),
-    givenEncoding,
-    "import it with its encoding, such as --encoding windows-1252"
-  )
+  const bytes = isRegularFile ? Files.read(file) : yield* Files.spool(Files.read(file))
+  const text = decode(bytes, encoding, encodingAdvice)
+  const start = yield* Stream.mkString(Stream.take(text, 1))
+  if (misreadStart.test(start)) return yield* notText(encoding, encodingAdvice)
   // An export of no documents is empty. So is the output of a command that failed, hence the note.
   if (yield* isBlank(text)) {
     yield* note(`${Files.inputNameOf(file)} is empty`)
@@ -215,8 +228,7 @@ const isBlank = (text: Text) =>
 
 /** The extension decides. Without a known one, input that begins with `[`, `{` or a comment is JSON. */
 const looksLikeCsv = (file: string, firstChunk: string) =>
-  /\.[ct]sv(\.gz)?$/i.test(file) ||
-  !(/\.(nd)?jsonl?(\.gz)?$/i.test(file) || /^\s*([[{]|\/[/*])/.test(firstChunk))
+  /\.[ct]sv$/i.test(file) || !(/\.(nd)?jsonl?$/i.test(file) || /^\s*([[{]|\/[/*])/.test(firstChunk))
 
 const documentsOf = (records: Records) => Stream.map(records, ({ document }) => document)
 

@@ -151,6 +151,16 @@ export class ColumnProfile {
     }
   }
 
+  /** Whether the cell in `line` is no number, and all others, at least two, are. */
+  isNumericExceptIn(line: number): boolean {
+    return this.#candidates.some(
+      ({ certainCount, misfit, parser }) =>
+        parser.type === "number" &&
+        misfit?.line === line &&
+        certainCount === Math.max(2, this.#cellCount - 1)
+    )
+  }
+
   /** Returns the column's reading, or the message that stops the import. */
   decide(delimiter: string): Result.Result<Reading, string> {
     if (this.#cellCount === 0) return Result.succeed({ parser: stringParser, label: "empty" })

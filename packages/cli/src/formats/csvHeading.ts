@@ -63,9 +63,7 @@ const typedHeading = /^(.*)\.(\w+\(\)|(?:date\w*|binary)\(.*\)|\w+\((?:null|empt
 /** Fails with a message if the heading is not understood. */
 export const parseHeading = (text: string): Result.Result<Heading, string> => {
   if (text.includes("\0"))
-    return Result.fail(
-      "a column's name has a NUL; if the input is UTF-16, add --encoding utf-16le or utf-16be"
-    )
+    return Result.fail("a column's name has a NUL; remove it, or name the right --encoding")
   const [, name = text, call] = typedHeading.exec(text) ?? []
   const declaration = call === undefined ? {} : (declarations.get(call) ?? dateDeclaration(call))
   if (declaration === undefined)

@@ -79,10 +79,12 @@ export const fromCsv = Effect.fnUntraced(function* (
   const profiled = yield* readHeader(table, options, idField, schema)
   const shape = makeShapeCheck(table, new Set(profiled.map(({ index }) => index)), options)
   const cellsOf = makeCleaner(header, options)
+  let firstRow: Row | undefined
   let firstRepeat: Row | undefined
   yield* Stream.runForEach(Progress.ofItems(table.rows, "reading"), (row) => {
     if (repeats(header, row)) return Effect.sync(() => (firstRepeat ??= row))
     const cells = cellsOf(row)
+    firstRow ??= { cells, line: row.line }
     for (const { fallback, index, profile } of profiled) {
       profile.add(cells[index] ?? "", row.line)
       fallback?.add(cells[index] ?? "", row.line)
@@ -90,6 +92,10 @@ export const fromCsv = Effect.fnUntraced(function* (
     return failIf(shape.add(row))
   })
   yield* failIf(shape.end())
+  if (firstRow && !isExport && options.headerLine === undefined && hasUnits(firstRow, profiled))
+    return yield* failCommand(
+      `line ${firstRow.line} looks like units below the header; remove it, or import it with --header-line ${header.line}`
+    )
   const columns = yield* Effect.forEach(profiled, ({ fallback, profile, ...column }) =>
     Result.match(
       Result.orElse(
@@ -140,6 +146,19 @@ const failIf = (issue: string | undefined) =>
 const repeats = (header: Row, { cells }: Row) =>
   cells.length > 1 &&
   cells.every((cell, at) => (at === 0 ? cell.replace(/^\uFEFF/, "") : cell) === header.cells[at])
+
+/** Whether `row` has only text above columns of numbers, as `,,kg,EUR` does. */
+const hasUnits = (
+  { cells, line }: Row,
+  columns: ReadonlyArray<{ readonly index: number; readonly profile: ColumnProfile }>
+) => {
+  const filled = columns.filter(({ index }) => cells[index]?.trim())
+  return (
+    columns.length > 1 &&
+    filled.length > 0 &&
+    filled.every(({ profile }) => profile.isNumericExceptIn(line))
+  )
+}
 
 /** Applies `--empty`. Spaces belong to a cell, unless its heading shows that the column is padded. */
 const makeCleaner = (header: Row, { empty }: CsvOptions) => {

@@ -66,6 +66,8 @@ const accountingNegative = /^(?:\((.+)\)|(.+)-)$/
 /** Enough for the largest double in full. The patterns would be slow on a much longer cell. */
 const numberMaxLength = 500
 
+/** As East Asian keyboards type them. To normalize the whole cell would turn 10² into 102. */
+const fullWidth = /[＋-．０-９]/g
 const unicodeMinus = "−"
 const leadingPlusAndZeros = /^\+?(?:0+(?=\d+$))?/
 
@@ -76,6 +78,7 @@ const numberParser = (decimal: Decimal): Parser => ({
     if (smallInteger.test(cell)) return Number(cell)
     if (cell.length > numberMaxLength || /^[a-z[{]/i.test(cell)) return undefined
     const text = cell
+      .replaceAll(fullWidth, (character) => character.normalize("NFKC"))
       .replace(/\s?\p{Sc}\s?/u, "")
       .replace(accountingNegative, "-$1$2")
       .replace(unicodeMinus, "-")

@@ -67,7 +67,7 @@ export const toCsv = Effect.fnUntraced(function* <E, R>(
     .toSorted(([a], [b]) => rank(a) - rank(b) || a.localeCompare(b, "en"))
     .map(([path, observed]) => ({ path, ...layOut(observed, documentCount) }))
   const header = sortedColumns.map((column) => escapeFormula(formatHeading(column.path, column)))
-  return fromJson(decode(spooled, "utf-8")).pipe(
+  return fromJson(decode(spooled)).pipe(
     Stream.map(({ document }) => {
       const values = new Map(flatten(document))
       return sortedColumns.map(({ blank, path, type }) => {

@@ -11,7 +11,7 @@ import { Readable, Writable } from "node:stream"
 import { type CsvOptions, fromCsv } from "../../src/formats/csvReader.ts"
 import { toCsv } from "../../src/formats/csvWriter.ts"
 import { fromJson, toArray, toLines } from "../../src/formats/jsonRecords.ts"
-import { openText } from "../../src/formats/text.ts"
+import { decode } from "../../src/formats/text.ts"
 import { JsonFlag } from "../../src/Output.ts"
 import { StandardStreams } from "../../src/Program.ts"
 
@@ -89,7 +89,8 @@ const noFlags: CsvOptions = {
 }
 
 const read = Effect.fnUntraced(function* (bytes: Uint8Array, isCsv: boolean) {
-  const { start, text } = yield* openText(Stream.make(bytes))
+  const text = decode(Stream.make(bytes))
+  const start = yield* Stream.mkString(text)
   const records = isCsv ? yield* fromCsv(text, start, noFlags) : fromJson(text)
   return (yield* Stream.runCollect(records)).map(({ document }) => document)
 })
