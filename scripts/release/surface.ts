@@ -75,7 +75,7 @@ const isPromised = (entry: string, name: string) =>
 export const namesOf = async (folder: string): Promise<List> => {
   const list = new Map<string, ReadonlyArray<string>>()
   const targets = Object.entries<string | { readonly node: string }>(manifestOf(folder).exports)
-  for (const [subpath, target] of targets) {
+  for (const [subpath, target] of targets.filter(([key]) => !key.includes("*"))) {
     const entry = `distri${subpath.slice(1)}`
     const file = resolve(folder, typeof target === "string" ? target : target.node)
     const module = await import(pathToFileURL(file).href)
