@@ -12,7 +12,7 @@ export const noteIfUnused = Effect.fnUntraced(function* (queue: string, group: s
   if (hasJobs) return
   const hint = similar === undefined ? "the pause applies to later jobs" : didYouMean(similar)
   yield* note(`no pending job of ${queue} has the group ${JSON.stringify(group)}; ${hint}`)
-}, Effect.ignore)
+}, (noting) => Effect.ignore(noting))
 
 /** For a group that was not paused. */
 export const noteSimilarPaused = (queue: Work.WorkSummary["queues"][number], group: string) => {
