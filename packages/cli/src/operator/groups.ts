@@ -6,13 +6,16 @@ import * as Effect from "effect/Effect"
 import { note } from "../Output.ts"
 
 /** The pause stays, because an operator may pause a group before its first job. A failed lookup only omits the note. */
-export const noteIfUnused = Effect.fnUntraced(function* (queue: string, group: string) {
-  const { call } = yield* Client
-  const { hasJobs, similar } = yield* call(FindGroup, { queue, group }, { timeout: "5 seconds" })
-  if (hasJobs) return
-  const hint = similar === undefined ? "the pause applies to later jobs" : didYouMean(similar)
-  yield* note(`no pending job of ${queue} has the group ${JSON.stringify(group)}; ${hint}`)
-}, (noting) => Effect.ignore(noting))
+export const noteIfUnused = Effect.fnUntraced(
+  function* (queue: string, group: string) {
+    const { call } = yield* Client
+    const { hasJobs, similar } = yield* call(FindGroup, { queue, group }, { timeout: "5 seconds" })
+    if (hasJobs) return
+    const hint = similar === undefined ? "the pause applies to later jobs" : didYouMean(similar)
+    yield* note(`no pending job of ${queue} has the group ${JSON.stringify(group)}; ${hint}`)
+  },
+  (noting) => Effect.ignore(noting)
+)
 
 /** For a group that was not paused. */
 export const noteSimilarPaused = (queue: Work.WorkSummary["queues"][number], group: string) => {

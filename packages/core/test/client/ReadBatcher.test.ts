@@ -7,7 +7,7 @@ import * as TestClock from "effect/testing/TestClock"
 import type { Call } from "../../src/client/internal/remoteDocuments.ts"
 import * as ReadBatcher from "../../src/client/internal/readBatcher.ts"
 import type { ReadOptions } from "../../src/database/protocol/Documents.ts"
-import { NotReady, ServiceNotFound } from "../../src/rpc/RpcError.ts"
+import { NotReady } from "../../src/rpc/RpcError.ts"
 import { CurrentRequest } from "../../src/rpc/RequestContext.ts"
 
 /** A request for many documents has `ids`, one for a single document `id`. */

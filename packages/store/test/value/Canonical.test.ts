@@ -1,3 +1,4 @@
+/// <reference lib="es2024.string" />
 /** Tests canonical JSON and the validation of values. */
 import { assert, describe, it } from "@effect/vitest"
 import * as fc from "fast-check"

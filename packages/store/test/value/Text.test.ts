@@ -1,3 +1,4 @@
+/// <reference lib="es2024.string" />
 /** Tests string validation, base64 and fingerprints. */
 import { assert, describe, it } from "@effect/vitest"
 import * as fc from "fast-check"

@@ -53,7 +53,7 @@ export interface CronHooks {
 }
 
 /** Why a request cannot be delivered now. */
-interface Obstacle {
+export interface Obstacle {
   /** `onChange` reports this key when the obstacle may be gone. */
   readonly key: string
   /** Absent for an obstacle that passes within seconds. */
