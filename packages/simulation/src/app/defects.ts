@@ -20,6 +20,10 @@ const ofTheCloud = new Set([
 
 export const isOfTheCloud = (tag: string | undefined): boolean => ofTheCloud.has(tag!)
 
+/** Whether a handler has awaited a workflow with a used key and another payload (WF76). */
+export const reusesKey = ({ detail, rule }: Violation): boolean =>
+  rule === "Defect" && detail.includes("has this key and another payload")
+
 /** The warnings of a node that a check repeats. Each pattern captures its subject. */
 const mistakes = [
   /^(the workflow .+?) awaits .* inside a timeout or race /s,

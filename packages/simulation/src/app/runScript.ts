@@ -19,7 +19,7 @@ import { Calls, obstacleOf, type OnEnd, returnsData } from "./Calls.ts"
 import type { App, CheckOptions, SetupAsUsers } from "./CheckOptions.ts"
 import * as Coverage from "./Coverage.ts"
 import { databaseOf, servicesOf, userSchemasOf } from "./declared.ts"
-import { judgeError, layerReportingDefects } from "./defects.ts"
+import { judgeError, layerReportingDefects, reusesKey } from "./defects.ts"
 import { Director } from "./Director.ts"
 import { drawSteps } from "./drawSteps.ts"
 import { type Access, ofRules } from "./exposures/Exposure.ts"
@@ -123,6 +123,8 @@ class Run extends Director {
     report: (violation) => this.report(violation)
   })
   private readonly watch: Watch
+  /** A note for each service that has reused the key of a workflow. */
+  private readonly sharedKeys = new Map<string, string>()
   private readonly warnings: Record<string, string> = {}
   private calls: Calls | undefined
   private accounts: Accounts | undefined
@@ -160,7 +162,7 @@ class Run extends Director {
       (report): Effect.Effect<Outcome, InvalidRun> => {
         if (this.problem !== undefined) return new InvalidRun({ problem: this.problem })
         const coverage = Coverage.merge(this.coverage, this.memory.hints)
-        const notes = [...this.notes, ...this.unrun.notes]
+        const notes = [...this.notes, ...this.unrun.notes, ...this.sharedKeys.values()]
         // Real I/O explains whatever else went wrong.
         const { violations } = report
         const first =
@@ -234,6 +236,10 @@ class Run extends Director {
   }
 
   private readonly report = (violation: Violation): void => {
+    const { detail, subject } = violation
+    // Generated calls reuse their ids, and a handler that awaits a workflow has no typed error to catch for that.
+    if (reusesKey(violation) && !this.isClosed)
+      return void this.sharedKeys.set(subject, detail.split("\n")[0]!)
     this.violation ??= violation
     this.world.recordViolation(violation.rule, violation.detail)
   };
@@ -328,7 +334,8 @@ class Run extends Director {
       this.count(Coverage.ofEmptyResult(name))
     if (failure === undefined || this.steps.some(hasFaults)) return
     const violation = judgeError(service, failure.error, this.options.mayWait ?? [])
-    if (violation !== undefined) this.report(violation)
+    const isNoted = violation?.rule === "Defect" && this.sharedKeys.has(name)
+    if (violation !== undefined && !isNoted) this.report(violation)
   }
 
   /** Enters all services into the coverage, so that it names those that are never called too. */
