@@ -175,6 +175,7 @@ it.live.each<readonly [says: string, input: Input, flags?: string]>([
   ["Unpack a compressed file first", gzipSync(csv), "--encoding windows-1252"],
   ["not text in UTF-8", Buffer.from("a\nä").subarray(0, -1)],
   ["not text in UTF-16LE", Buffer.from(`\uFEFF${csv}`, "utf16le").swap16(), "--encoding utf-16"],
+  ["not text in WINDOWS-1252", `\uFEFF${csv}`, "--encoding windows-1252"],
   ["a column's name has a NUL", "Stock\na\0,b\n1,2"],
   ['b: the field "a" occurs twice', '{"b":{"a":1,"\\u0061":2}}'],
   ["is invalid", '{"a":{"$numberDouble":"0x10"}}'],

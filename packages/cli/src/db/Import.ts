@@ -182,13 +182,13 @@ const readRecords = Effect.fnUntraced(function* (
 })
 
 const encodingAdvice =
-  "name its encoding, as in --encoding windows-1252 or --encoding utf-16le. Unpack a compressed file first, and save a spreadsheet as CSV"
+  "name its encoding, as in --encoding windows-1252, utf-16le, utf-16be or utf-8. Unpack a compressed file first, as with gunzip, and save a spreadsheet as CSV"
 
 /**
  * Neither CSV nor JSON has these in its first line, or directly after a line feed that ends it. UTF-16 in another
- * encoding does, though its bytes may be valid there.
+ * encoding does, though its bytes may be valid there. So does UTF-8 with a byte order mark, if read as Windows-1252.
  */
-const misreadStart = /^[^\r\n]*[\r\n]?[\0\ufffe]/
+const misreadStart = /^(ï»¿|[^\r\n]*[\r\n]?[\0\ufffe])/
 
 /** Detects the format, and says on stderr what it found (CM13). */
 const openRecords = Effect.fnUntraced(function* (
