@@ -205,7 +205,9 @@ const negotiate = Effect.fnUntraced(function* (connection: Connection, ours: Hel
   const [first, ...earlyFrames] = yield* connection.receive
   const theirs = yield* decodeFirstFrame(connection.remote, first)
   if ("refused" in theirs) return yield* failWithRejection(connection, theirs)
-  if (isTooOld(theirs)) return yield* refuseOldRelease(connection, theirs)
+  // A node of another cloud must not be made to stop.
+  if (isTooOld(theirs) && !isOtherCloud(ours, theirs))
+    return yield* refuseOldRelease(connection, theirs)
   const mismatch = findMismatch(ours, theirs)
   if (mismatch !== undefined) {
     yield* Effect.ignore(send(connection, { refused: mismatch }))
@@ -272,15 +274,13 @@ const findMismatch = (ours: Hello, theirs: Hello): VersionMismatch | undefined =
       theirs: describeVersions(theirs)
     })
   }
-  if (
-    ours.cluster !== undefined &&
-    theirs.cluster !== undefined &&
-    ours.cluster !== theirs.cluster
-  ) {
-    return new VersionMismatch({ what: "cloud", ours: ours.cluster, theirs: theirs.cluster })
-  }
-  return undefined
+  return isOtherCloud(ours, theirs)
+    ? new VersionMismatch({ what: "cloud", ours: ours.cluster!, theirs: theirs.cluster! })
+    : undefined
 }
+
+const isOtherCloud = ({ cluster: ours }: Hello, { cluster: theirs }: Hello) =>
+  ours !== undefined && theirs !== undefined && ours !== theirs
 
 const describeVersions = ({ protocol: { max, min }, release }: Hello) =>
   `${min === max ? min : `${min} to ${max}`} (release ${release})`

@@ -76,6 +76,8 @@ describe("Handshake", () => {
         assert.match(why.reason, /runs 0\.5\.0; upgrade it to 0\.6\.0 first/)
         assert.equal(why.name, nodeEntry("b"), "makes the old node stop")
         assert.property(yield* answerTo({ release: "0.0.0", protocol: { min: 1, max: 1 } }), "why")
+        const foreign = yield* answerTo({ release: "0.5.0", node: "b", cluster: "other" })
+        assert.deepEqual([foreign.refused.what, foreign.why], ["cloud", undefined])
         for (const accepted of ["0.6.0", "0.10.0", "1.0.0"])
           assert.deepInclude(yield* answerTo({ release: accepted }), { protocol, release })
       }).pipe(Effect.scoped, Effect.provide(Base))

@@ -91,7 +91,7 @@ export const watchSigners = Effect.fnUntraced(function* ({ update }: Outcomes, l
   const hasAny = yield* tickWhileAny(signed, tick)
 
   const note = (id: string, job: Job | undefined): void => {
-    // A worker of an earlier release leaves the field as it is.
+    // The field may be left from an earlier claim.
     const isSigned =
       job?.worker !== undefined && job.worker.claim === job.claim && job.deliveries === 1
     if (!isSigned || processes === undefined || job.worker!.process === processes.self)

@@ -81,8 +81,7 @@ export interface Watches {
   readonly watch: Documents["watch"]
   /**
    * A poll that waits fails once this node has been behind for `graceMs`: by default at once, so that the
-   * caller moves (DB30). One that does not wait always gets what the node has, so that a client of an earlier
-   * release waits out an outage of the whole cloud.
+   * caller moves (DB30). One that does not wait always gets what the node has.
    */
   readonly poll: (request: WatchPoll, graceMs?: number) => Effect.Effect<WatchReply, WatchError>
 }
