@@ -2,6 +2,7 @@
 // @module-tag long
 import { Client, CloudNode, Mutation } from "@distri/core"
 import { DistriNode } from "@distri/node"
+import * as Fingerprint from "@distri/store/value/Fingerprint"
 import { assert } from "@effect/vitest"
 import { Context, Effect, Layer, Schema } from "effect"
 import { RpcGroup } from "effect/rpc"
@@ -41,15 +42,17 @@ test("[SE20] [SE21] a dump has neither token nor fingerprint, and another node r
   )
   yield* login("plain", "horse", "first-token")
   yield* login("sealed", "horse", "first-token")
-  const [unkeyed] = yield* sql("select fingerprint::text from plain.keys")
+  const [stored] = yield* sql("select fingerprint::text from plain.keys")
+  const ofPayload = Fingerprint.of('Login "horse"')
   const revealedBy = (schema: string) => {
     const dump = execFileSync(`${installed}/pg_dump`, ["-a", "-n", schema, url])
-    return ["first-token", String(unkeyed!["fingerprint"]), "horse"].map(
+    return ["first-token", String(ofPayload), "horse", String(stored!["fingerprint"])].map(
       (text) => dump.includes(text) || dump.includes(Buffer.from(text).toString("hex"))
     )
   }
-  assert.deepEqual(revealedBy("plain"), [true, true, false])
-  assert.deepEqual(revealedBy("sealed"), [false, false, false])
+  // The stored fingerprint names only the service and the key. It shows that a dump prints such numbers.
+  assert.deepEqual(revealedBy("plain"), [true, false, false, true])
+  assert.deepEqual(revealedBy("sealed"), [false, false, false, true])
   assert.equal(yield* login("sealed", "horse", "second-token"), "first-token")
   assert.equal(yield* login("sealed", "staple", "third-token"), "InvalidPayload")
 })

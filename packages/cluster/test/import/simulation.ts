@@ -18,11 +18,12 @@ const elapsedMs = Effect.map(Clock.monotonicTimeNanos, (nanos) => Number(nanos) 
 const sleepUntil = (atMs: number) =>
   Effect.flatMap(elapsedMs, (ms) => Effect.sleep(Math.max(0, atMs - ms)))
 
+/** Without faults, runs are converted from 150 to 250 ms after the start. The second crashes hit the recovery. */
 const drawCrashes = (random: Random) =>
-  [importAtMs, importAtMs + 2000].flatMap((fromMs) =>
+  [() => random.integer(160, 240), () => random.integer(2050, 2600)].flatMap((drawMs) =>
     random
       .sample(nodes, random.integer(1, nodes.length))
-      .map((node) => drawStop(random, node, fromMs + random.integer(50, 600), 1))
+      .map((node) => drawStop(random, node, importAtMs + drawMs(), 1))
   )
 
 /** `partialImports` counts the crashes of a node on which only some of the runs were converted. */
