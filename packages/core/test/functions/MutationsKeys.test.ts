@@ -141,11 +141,12 @@ it("[FN1] keys and outcomes keep their stored format", () => {
   )
 })
 
+const sender = (refusals: number) =>
+  ({ _tag: "Key", owner, key: `${refusals}/["k"]`, fingerprint: 197040121978776 }) as const
+
 it("[FN1] a retry finds an outcome of language 2, also behind a stored refusal", () => {
   const [collection, outcome] = ["distri--outcomes", { kind: "success", json: "7" }] as const
   const store = { _tag: "UpdateDocument", collection, id: "last", upsert: true } as const
-  const sender = (refusals: number) =>
-    ({ _tag: "Key", owner, key: `${refusals}/["k"]`, fingerprint: 197040121978776 }) as const
   const commands = [
     { sender: { _tag: "System" }, operation: { _tag: "CreateCollection", collection } },
     { sender: sender(0), operation: { _tag: "DeleteCollection", collection: "missing" } },
