@@ -37,6 +37,7 @@ export const make = Effect.fnUntraced(function* (
   /** A move holds `SetLanguage` too, so the few writes that it lets pass must do without the floor. */
   const neededBy = ({ command: { language, operation } }: Proposal) => {
     const state = replica.current()
+    if (state.language >= Language.floor) return language
     const passesHold = Hold.isHeld(state) && !Hold.holds(state, operation)
     return passesHold ? language : Math.max(language, Language.floor)
   }
