@@ -63,7 +63,6 @@ it("names the cure for a wrong client or prop", () => {
     assert.throws(() => renderToString(h(AccountProvider, props as never)), cure)
 })
 
-const Last = ({ done }: { done: () => void }) => void useEffect(done)
 const of = (id: string) => ({ data: { session: { id } } })
 
 /** The gateway knows no session. */
@@ -74,10 +73,6 @@ const start = Effect.gen(function* () {
   const servers = yield* Layer.build(Layer.provide(Gateway.layer(options), node))
   const { url } = yield* Effect.provide(Gateway, servers)
   const [root, requests] = [yield* makeRoot, yield* Queue.unbounded<void>()]
-  // React's queued work needs the window, and is done once a later render has had its effects.
-  yield* Effect.addFinalizer(() =>
-    Effect.callback<void>((resume) => root.render(h(Last, { done: () => resume(Effect.yieldNow) })))
-  )
   const refetch = ({ query }: any) =>
     query.disableCookieCache && Queue.offerUnsafe(requests, undefined)
   const render = (state: object, props: object) => {
