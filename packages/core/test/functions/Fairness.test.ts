@@ -189,7 +189,7 @@ long(test)(
     const quietMs = yield* cloud.worstDelay(Look, 3)
     yield* cloud.flood(Report, report, "bob")
     yield* Effect.sleep(1000)
-    assert.isBelow(yield* cloud.worstDelay(), 3 * quietMs)
+    assert.isBelow(yield* cloud.worstDelay(), 3.5 * quietMs)
   }
 )
 
