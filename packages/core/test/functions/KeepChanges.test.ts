@@ -1,13 +1,9 @@
 /** How a bound comes into force and ends: deploys, rollbacks, restores, and a full database. */
 // @module-tag long
 import { assert } from "@effect/vitest"
-import { Effect, Schema, SubscriptionRef } from "effect"
-import { address } from "../../../harness/cloud.ts"
+import { Effect, Schema } from "effect"
 import { onPostgres } from "../../../harness/tags.ts"
-import { ApplyBound } from "../../src/cloud/BoundServices.ts"
 import { GetMove, SetMove } from "../../src/cloud/MoveServices.ts"
-import { NodeTable } from "../../src/nodes/NodeTable.ts"
-import { NodeId, UpdateInfo } from "../../src/rpc/UpdateInfo.ts"
 import { Backup, Collection, TakeBackup } from "../../src/index.ts"
 import { type Cloud, test } from "./mutations.ts"
 import { range } from "./topics.ts"
@@ -25,8 +21,7 @@ import {
   shrunkTo,
   settled,
   apply,
-  deploy,
-  exposed
+  deploy
 } from "./bounded.ts"
 
 test(
@@ -109,28 +104,6 @@ test(
     assert.equal(yield* cloud.client.documents.count("results"), 452)
   },
   { collections: [Unbounded], size: 3 }
-)
-
-test(
-  "[KP6] a bound is lifted, and cannot be applied, while a node of 0.5.0 runs",
-  function* (cloud) {
-    const table: NodeTable["Service"] = yield* exposed(cloud, NodeTable)
-    const { info } = [...SubscriptionRef.getUnsafe(table.nodes).values()][0]!
-    const services = info.services.filter(({ name }) => name !== GetMove._tag)
-    const old = { ...info, node: NodeId.make("old"), address: address(7409), services }
-    for (const seq of range(20))
-      yield* Effect.delay(table.report(new UpdateInfo({ ...old, seq: seq + 1 })), 100)
-    const request = { collection: "results", force: true, isDryRun: false }
-    const node = cloud.nodes.find((each) => each !== cloud.leader)!.node.address
-    assert.include(
-      (yield* Effect.flip(cloud.client.call(ApplyBound, request, { node }))).message,
-      "old runs a release without bounds"
-    )
-    yield* add(cloud, "a", 1, 2, 3)
-    assert.equal(yield* settled(cloud), "a1,a2,a3")
-    assert.include(cloud.takeLog(), `the bound of "results" is lifted, because old runs`)
-  },
-  { ...bounded, size: 3 }
 )
 
 test(

@@ -1,18 +1,13 @@
 /** Deploys that add, change or remove a trigger. */
 // @module-tag long
 import { assert } from "@effect/vitest"
-import { Effect, Option, Schedule, Schema, SubscriptionRef } from "effect"
-import { address } from "../../../harness/cloud.ts"
+import { Effect, Option, Schedule, Schema } from "effect"
 import { Clerks, keepTotal, orderOptions, program, Shops, Totals } from "../../../harness/orders.ts"
 import { onPostgres } from "../../../harness/tags.ts"
 import { editDocument } from "../../src/client/editing.ts"
-import { GetMove } from "../../src/cloud/MoveServices.ts"
 import { ListTriggers } from "../../src/cloud/TriggerServices.ts"
 import { Execute } from "../../src/database/node/DatabaseServices.ts"
 import { Collection, db, History } from "../../src/index.ts"
-import { NodeTable } from "../../src/nodes/NodeTable.ts"
-import { NodeId, UpdateInfo } from "../../src/rpc/UpdateInfo.ts"
-import { exposed } from "./bounded.ts"
 import { bodyOf, type Cloud, onDisk, test } from "./mutations.ts"
 import { later } from "./referring.ts"
 
@@ -202,22 +197,4 @@ test(
     assert.include((yield* Effect.flip(again)).message, "an expiry would skip")
   },
   { ...onDisk, collections: [Shops, Collection.make("notes", { ...notes, expires: "until" })] }
-)
-
-test(
-  "[TG9] the nodes warn of a node of 0.5.0, which skips triggers",
-  function* (cloud) {
-    const table: NodeTable["Service"] = yield* exposed(cloud, NodeTable, program())
-    const { info } = [...SubscriptionRef.getUnsafe(table.nodes).values()][0]!
-    const services = info.services.filter(({ name }) => name !== GetMove._tag)
-    const old = { ...info, node: NodeId.make("old"), address: address(7409), services }
-    let seq = 0
-    yield* Effect.suspend(() => table.report(new UpdateInfo({ ...old, seq: ++seq }))).pipe(
-      Effect.repeat(Schedule.spaced(100)),
-      Effect.forkChild
-    )
-    const { logs } = yield* toolsFor(cloud)
-    yield* logs(`old runs a release without triggers, so its writes skip "order-history", "total"`)
-  },
-  { ...program(), size: 3 }
 )

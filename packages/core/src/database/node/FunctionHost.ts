@@ -99,7 +99,7 @@ export interface FunctionHost {
   readonly uncommittedChanges: () => ReadonlyArray<Change | Dropped>
   readonly commit: (commit: Commit) => Effect.Effect<Written, WriteError>
   /** Enables `Language.floor`, unless it is enabled. Gives up after 5 s. */
-  readonly enableLanguageFloor: Effect.Effect<void, Unavailable>
+  readonly enableLanguageFloor: Effect.Effect<void, WriteError>
   readonly reserve: TransactionHost["reserve"]
   /** Whether a reservation in this node's queue covers one of the keys. */
   readonly isReserved: (keys: () => ReadonlyArray<string>) => boolean

@@ -219,8 +219,14 @@ const earlyRefusal = Effect.fnUntraced(function* (source: Source, refused: Refus
   return (yield* hasDependents(source, gone)) ? Result.merge(reject(refused)) : undefined
 })
 
-const kindOf = ({ sender }: Command): Notice["kind"] =>
-  sender._tag === "Key" && sender.key.startsWith(swapKeyPrefix) ? "swap" : "delete"
+/** A bulk load has the key only for a swap across batches. Otherwise it shows by the form of its batch. */
+const kindOf = ({ operation, sender }: Command): Notice["kind"] => {
+  if (sender._tag === "Key" && sender.key.startsWith(swapKeyPrefix)) return "swap"
+  if (operation._tag !== "Batch" || operation.reads?.length) return "delete"
+  const isLoad = operation.operations.some((each) => "replace" in each && each.upsert === true)
+  const collections = new Set(operation.operations.map(({ collection }) => collection))
+  return isLoad && collections.size === 1 ? "unknown" : "delete"
+}
 
 const wasApplied = ({ engine, host }: Gate, command: Command) =>
   engine?.isRetry?.(command) ?? isRetry(engine, host.current(), command.sender)

@@ -15,6 +15,7 @@ import * as Hold from "@distri/store/apply/hold"
 import * as Language from "@distri/store/command/Language"
 import { InvalidCommand } from "@distri/store/command/Refusal"
 import { ReplicatedLog, Unavailable } from "../../../log/ReplicatedLog.ts"
+import type { WriteError } from "../../protocol/DatabaseError.ts"
 import type { FunctionHost } from "../FunctionHost.ts"
 import { OtherNodes } from "./otherNodes.ts"
 import { type Batch, type Check, type Proposal, proposeValid, type Single } from "./propose.ts"
@@ -44,6 +45,7 @@ export const make = Effect.fnUntraced(function* (
 
   // Concurrent writes take turns, so that only the first appends the command.
   const turn = Semaphore.makeUnsafe(1)
+  let lastError: WriteError | undefined
   const enable = Effect.fnUntraced(function* (
     language: number,
     timeout: Duration.Input,
@@ -51,7 +53,9 @@ export const make = Effect.fnUntraced(function* (
   ) {
     if (isEnabled(language)) return
     const operation = { _tag: "SetLanguage", language } as const
-    yield* append(operation, { _tag: "System" }, `language/${language}`, timeout, caller)
+    yield* append(operation, { _tag: "System" }, `language/${language}`, timeout, caller).pipe(
+      Effect.tapError((error) => Effect.sync(() => (lastError = error)))
+    )
   }, turn.withPermits(1))
 
   /** Enables what the batch needs, as far as the nodes support it. Returns the nodes that do not. */
@@ -66,12 +70,27 @@ export const make = Effect.fnUntraced(function* (
     return outdated
   })
 
+  /**
+   * A write that times out while it waits for its turn gets the error of the one before it. Even if the outcome of
+   * `SetLanguage` is unknown, the write has not started.
+   */
+  const within = <A>(enabling: Effect.Effect<A, WriteError>, timeout: Duration.Input) =>
+    Effect.mapError(Effect.timeout(enabling, timeout), (error) => {
+      const cause = error._tag === "TimeoutError" ? lastError : error
+      return cause?._tag === "Unavailable" || cause?._tag === "Overloaded"
+        ? cause
+        : new Unavailable({ reason: "NoLeader" })
+    })
+
   return {
     enableFloor: within(enable(Language.floor, floorTimeout, "remote"), floorTimeout),
     check: {
       appliesTo: ({ proposals }) => proposals.some((each) => !isEnabled(neededBy(each))),
       run: Effect.fnUntraced(function* (batch, next) {
-        const [elapsed, outdated] = yield* Effect.timed(within(prepare(batch), batch.timeout))
+        const prepared = yield* Effect.result(Effect.timed(within(prepare(batch), batch.timeout)))
+        if (Result.isFailure(prepared))
+          return batch.proposals.map(() => Result.fail(prepared.failure))
+        const [elapsed, outdated] = prepared.success
         const checked = batch.proposals.map((each) =>
           outdated.length === 0 || isEnabled(each.command.language)
             ? Result.succeed(each)
@@ -85,12 +104,6 @@ export const make = Effect.fnUntraced(function* (
 })
 
 const floorTimeout = "5 seconds"
-
-/** Even if the outcome of `SetLanguage` is unknown, the caller's write has not started. */
-const within = <A, E>(enabling: Effect.Effect<A, E>, timeout: Duration.Input) =>
-  Effect.mapError(Effect.timeout(enabling, timeout), (error) =>
-    error instanceof Unavailable ? error : new Unavailable({ reason: "NoLeader" })
-  )
 
 const upgradeNeeded = ({ command }: Proposal, outdated: ReadonlyArray<string>) =>
   new InvalidCommand({
