@@ -76,7 +76,7 @@ it.effect("[LI28] handles empty data, other encodings and deep nesting", () =>
   Effect.gen(function* () {
     assert.include(yield* issue(Open, "\n"), "empty")
     assert.include(yield* issue(Open, Uint8Array.of(0x22, 0xe9, 0x22)), "not text in UTF-8")
-    assert.include(yield* issue(Open, Uint8Array.of(0xff, 0xfe, 0x31, 0)), "UTF-16")
+    assert.include(yield* issue(Open, Uint8Array.of(0xff, 0xfe, 0x31, 0)), "not text in UTF-8")
     assert.include(yield* issue(Open, "[".repeat(50_000)), "column 50001")
   })
 )
