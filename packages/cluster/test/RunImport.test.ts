@@ -22,6 +22,10 @@ const until = (id: string, state: string) => untilState(id, state, "Order")
 const stateOf = (id: string) => Effect.map(describeRun(id, "Order"), ({ state }) => state)
 const untilImported = eventually(leftovers, (count) => count === 0)
 
+/** On PostgreSQL, in real time, the engine warns of its server's settings, and Effect may find no runner for a moment. */
+const ownOf = (logs: ReadonlyArray<string>) =>
+  logs.filter((line) => !/commits wait for no standby|^No healthy runners available$/.test(line))
+
 /** A cloud that has the documents, and no runner yet. */
 const cloudWith = Effect.fnUntraced(function* (
   all: ReadonlyArray<Stored>,
@@ -89,7 +93,7 @@ onPostgres(simulated)("[WF41] [WF42] runs that sleep, wait or work go on, each s
     yield* deploy(Layer.provide(layer, Layer.orDie(look)))
     assert.equal(leftAtStart, 0)
     yield* run(finishAll(starts))
-    assert.deepEqual(logs, [])
+    assert.deepEqual(ownOf(logs), [])
     assert.match(infos.join(), /all stored workflow runs are converted .* 11 of them by this node/)
   })
 )
@@ -286,7 +290,7 @@ onPostgres(simulated)("[WF45] starts, signals and cancellations that come late a
     assert.deepEqual(results, ["late", "first", "receipt", "ahead"])
     yield* run(until("writes", "cancelled"))
     const firstSteps = starts.filter((name) => name.startsWith("before"))
-    assert.deepEqual([firstSteps, logs], [["before short", "before future"], []])
+    assert.deepEqual([firstSteps, ownOf(logs)], [["before short", "before future"], []])
   })
 )
 

@@ -9,6 +9,8 @@ import { Book, cached, consumers, far, Login, Me, Post, repeatCalls } from "./ba
 import { seenBy, takeTokens } from "./bank.ts"
 
 export interface Stored {
+  /** The consumers that the archive knows. Default: all. Events are kept only for these. */
+  readonly registered?: ReadonlyArray<(typeof consumers)[number]>
   readonly collections: StoredCollections
   readonly events: ReadonlyArray<string>
   readonly rounds: Record<
@@ -35,8 +37,8 @@ export const isUnchanged = Effect.fnUntraced(function* (stored: Stored) {
 })
 
 /** Each consumer has had each old event once, in order, with its id and time; and then the two of the new mutation. */
-const consumersEnd = Effect.fnUntraced(function* ({ events }: Stored) {
-  for (const name of consumers) {
+const consumersEnd = Effect.fnUntraced(function* ({ events, registered = consumers }: Stored) {
+  for (const name of registered) {
     const seen = yield* settled(seenBy(name), ({ length }) => length >= events.length + 2)
     has(`the events of ${name}`, seen, [...events, / new, first$/, / new, then$/])
   }

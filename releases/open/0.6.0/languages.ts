@@ -88,12 +88,10 @@ const shop = {
 export const language2 = Effect.gen(function* () {
   const file = yield* unpack(release, "keys", "language-2")
   const ofBank = alone({ data: file("bank"), log })
-  const goOn = Effect.andThen(
-    Rounds.isUnchanged(expected.bank),
-    Rounds.takesNewWrite(expected.bank)
-  )
+  const stored = { ...expected.bank, registered: ["current", "stuck"] } as const
+  const goOn = Effect.andThen(Rounds.isUnchanged(stored), Rounds.takesNewWrite(stored))
   yield* onCloud(bank(file), ofBank, goOn)
-  yield* onCloud(bank(file), ofBank, Rounds.isStillWhole(expected.bank))
+  yield* onCloud(bank(file), ofBank, Rounds.isStillWhole(stored))
 
   const ofShop = alone({ data: file("shop"), log })
   const replays = Outcomes.check(expected.shop, 1, { id: "ada", sessionId: "1" })
