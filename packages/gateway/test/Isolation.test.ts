@@ -34,7 +34,9 @@ class Home extends Query.make("Home", mine) {}
 class Ticket extends Mutation.make("Ticket", { success: Int }) {}
 class Sign extends Mutation.make("Sign", { user: Me, success: Text }) {}
 class Order extends Service.make("Order", { user: Me, success: Text, repeat: "keyed" }) {}
-const Api = RpcGroup.make(Who, Room, Home, Ticket, Sign, Order)
+class Cart extends Mutation.make("Cart", { user: Me.optional, success: Int }) {}
+class Hook extends Mutation.make("Hook", { user: Me.optional }) {}
+const Api = RpcGroup.make(Who, Room, Home, Ticket, Sign, Order, Cart, Hook)
 
 const start = Effect.gen(function* () {
   let count = 0
@@ -51,6 +53,8 @@ const start = Effect.gen(function* () {
       return `${yield* Who.run()}: ${yield* Room.run()}`
     }),
     Ticket.toLayer(() => Effect.sync(() => ++count)),
+    Cart.toLayer(() => Effect.sync(() => ++count)),
+    Hook.toLayer(() => Effect.sync(() => void ++count)),
     Sign.toLayer(() => Effect.map(who, (name) => `${name} ${++count}`)),
     Order.toLayer(() => Client.use(({ call }) => Effect.orDie(call(Sign, undefined))))
   )
@@ -61,7 +65,7 @@ const start = Effect.gen(function* () {
     services: Api,
     authenticate: ({ token = "" }) => {
       const [id = "", role = "guest"] = token.split(".")
-      return Effect.succeed({ id, role })
+      return Effect.succeed(id ? { id, role } : undefined)
     }
   })
   const notes = client.collection(Notes)
@@ -180,4 +184,24 @@ test("[FN3][GW5] users who send one key get their own outcomes, over HTTP and We
       const again = yield* (yield* pageOf(token)).call(service, undefined, { idempotencyKey })
       assert.deepEqual([json, again], [outcomes[at], outcomes[at]])
     }
+})
+
+test("[GW5] guests get no result under a key that they could share, and their retries run once", function* () {
+  const { connect, refuses, send } = yield* start
+  const page = (yield* connect()) as unknown as FullClient
+  for (const idempotencyKey of ["1", "distri-slot/s/1000000000000"]) {
+    const headers = { "idempotency-key": idempotencyKey }
+    yield* refuses(400, "use a random one", "POST /call/Cart", undefined, headers)
+    const refusal = yield* Effect.flip(page.call(Cart, undefined, { idempotencyKey }))
+    assert.equal(refusal._tag, "InvalidPayload")
+  }
+  const random = { "idempotency-key": "6f1c0a52-93be-4d07-8a41" }
+  for (const _ of [1, 2]) {
+    assert.equal((yield* send("POST /call/Cart", undefined, random)).json, 1)
+    assert.equal(
+      (yield* send("POST /call/Hook", undefined, { "idempotency-key": "1" })).status,
+      204
+    )
+  }
+  assert.equal(yield* page.call(Cart, undefined), 3)
 })

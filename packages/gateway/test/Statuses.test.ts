@@ -55,12 +55,12 @@ long(test)(
       [413, "TooLarge", { text: "\u0001".repeat(20_000) }],
       [500, "its log has the cause", { text: "bug" }]
     ] as const) {
-      const key = { "idempotency-key": String(keys++) }
+      const key = { "idempotency-key": String(keys++).padStart(20, "0") }
       for (const name of ["Put", "Put", "Relay"])
         yield* refuses(status, code, `POST /call/${name}`, { ...note, ...changes }, key)
     }
     assert.strictEqual(yield* client.collection(Notes).count(), 0)
-    const key = { "idempotency-key": "used" }
+    const key = { "idempotency-key": "a-key-that-is-used-twice" }
     yield* send("POST /call/Put", note, key)
     yield* refuses(422, "IdempotencyKeyReused", "POST /call/Put", { ...note, text: "other" }, key)
   }
