@@ -100,7 +100,6 @@ const UserChanges = Schema.Struct({
 
 export class Register extends Mutation.make("Register", {
   http: "POST /api/users",
-  secret: true,
   user: Me.optional,
   payload: Schema.Struct({ user: NewUser }),
   success: Account.annotate({ httpApiStatus: 201 }),
@@ -109,7 +108,6 @@ export class Register extends Mutation.make("Register", {
 
 export class Login extends Mutation.make("Login", {
   http: "POST /api/users/login",
-  secret: true,
   user: Me.optional,
   payload: Schema.Struct({ user: Schema.Struct({ email: filled(200), password: Password }) }),
   success: Account,
@@ -126,7 +124,6 @@ export class GetUser extends Query.make("GetUser", {
 
 export class UpdateUser extends Mutation.make("UpdateUser", {
   http: "PUT /api/user",
-  secret: true,
   user: Session,
   payload: Schema.Struct({ user: UserChanges }),
   success: Account,

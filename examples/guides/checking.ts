@@ -4,8 +4,7 @@ import { Effect, Schema } from "effect"
 
 export class Register extends Mutation.make("Register", {
   payload: Schema.Struct({ email: Schema.String, password: Schema.String }),
-  success: Schema.Struct({ id: Schema.String, sessionId: Schema.String }),
-  secret: true
+  success: Schema.Struct({ id: Schema.String, sessionId: Schema.String })
 }) {}
 
 export const options: Sim.CheckOptions = {

@@ -22,13 +22,9 @@ test("[SE20] [SE21] a dump has neither token nor fingerprint, and another node r
   const platform = DistriNode.layerKey(newSecret())
   /** Each call has a node of its own. */
   const login = Effect.fnUntraced(
-    function* (schema: "plain" | "sealed", password: string, token: string) {
-      const Login = Mutation.make("Login", {
-        payload: Schema.String,
-        success: Schema.String,
-        secret: schema === "sealed"
-      })
-      const engine = PostgresEngine.layer({ url, schema })
+    function* (password: string, token: string) {
+      const Login = Mutation.make("Login", { payload: Schema.String, success: Schema.String })
+      const engine = PostgresEngine.layer({ url, schema: "shop" })
       const node = Layer.provide(
         CloudNode.layer(RpcGroup.make(Login), { listen: "127.0.0.1:0", engine, drainTimeout: 0 }),
         Login.toLayer(() => Effect.succeed(token))
@@ -40,19 +36,15 @@ test("[SE20] [SE21] a dump has neither token nor fingerprint, and another node r
     Effect.scoped,
     Effect.provide(platform)
   )
-  yield* login("plain", "horse", "first-token")
-  yield* login("sealed", "horse", "first-token")
-  const [stored] = yield* sql("select fingerprint::text from plain.keys")
+  yield* login("horse", "first-token")
+  const [stored] = yield* sql("select fingerprint::text from shop.keys")
   const ofPayload = Fingerprint.of('Login "horse"')
-  const revealedBy = (schema: string) => {
-    const dump = execFileSync(`${installed}/pg_dump`, ["-a", "-n", schema, url])
-    return ["first-token", String(ofPayload), "horse", String(stored!["fingerprint"])].map(
-      (text) => dump.includes(text) || dump.includes(Buffer.from(text).toString("hex"))
-    )
-  }
-  // The stored fingerprint names only the service and the key. It shows that a dump prints such numbers.
-  assert.deepEqual(revealedBy("plain"), [true, false, false, true])
-  assert.deepEqual(revealedBy("sealed"), [false, false, false, true])
-  assert.equal(yield* login("sealed", "horse", "second-token"), "first-token")
-  assert.equal(yield* login("sealed", "staple", "third-token"), "InvalidPayload")
+  const dump = execFileSync(`${installed}/pg_dump`, ["-a", "-n", "shop", url])
+  const has = (text: string) =>
+    dump.includes(text) || dump.includes(Buffer.from(text).toString("hex"))
+  // The kind of the outcome, and a fingerprint of only the service and the key, show that a dump prints such values.
+  assert.isTrue(["success ", String(stored!["fingerprint"])].every(has))
+  assert.deepEqual(["first-token", String(ofPayload), "horse"].filter(has), [])
+  assert.equal(yield* login("horse", "second-token"), "first-token")
+  assert.equal(yield* login("staple", "third-token"), "InvalidPayload")
 })

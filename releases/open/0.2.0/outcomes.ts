@@ -25,11 +25,10 @@ export class Buy extends Mutation.make("Buy", schemas) {}
 
 export class BuySecretly extends Mutation.make("BuySecretly", {
   ...schemas,
-  user: Me,
-  secret: true
+  user: Me
 }) {}
 
-/** It is secret without the option, by the name of its field. */
+/** Release 0.2.0 sealed its outcome because of the name of its field. */
 export class Unlock extends Mutation.make("Unlock", {
   ...schemas,
   payload: Schema.Struct({ ...schemas.payload.fields, password: Schema.String })

@@ -1,6 +1,6 @@
 import { assert, it } from "@effect/vitest"
 import * as Schema from "effect/Schema"
-import { Masker } from "../../src/cloud/internal/failures/Masker.ts"
+import { isSecretName, Masker } from "../../src/cloud/internal/failures/Masker.ts"
 
 const Secret = Schema.Redacted(Schema.String)
 const Card = Schema.Struct({ a: Secret })
@@ -24,4 +24,10 @@ it.each<[string, Schema.Top | undefined, unknown]>([
   ["fields with telling names", undefined, { accessToken: "X", apiKeys: ["X"], tokens: 1200 }]
 ])("[WF93] masks only the secrets in %s", (_, schema, json) => {
   assert.equal(new Masker().json(json, schema), JSON.stringify(json).replaceAll(/X+/g, "***"))
+})
+
+it("[WF93] knows the usual names of secrets", () => {
+  const secret = "tokens session sessionID recoveryCodes resetLink magic_url set-cookie".split(" ")
+  const others = "zipCode link key sessionCount tokenizer inside".split(" ")
+  assert.deepEqual([...secret, ...others].filter(isSecretName), secret)
 })

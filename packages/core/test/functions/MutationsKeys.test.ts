@@ -136,8 +136,8 @@ it("[FN1] keys and outcomes keep their stored format", () => {
   const { outcome } = Outcomes.encode(Plain, idOf(Plain, "k"), Exit.succeed(7))
   const batch = { _tag: "Batch", operations: [] } as const
   assert.match(
-    Outcomes.toMutation(idOf(Plain, "k"), "keyed", batch, outcome).outcome,
-    /^success \S+ \S{12} 7$/
+    Outcomes.toMutation(idOf(Plain, "k"), batch, outcome).outcome,
+    /^success \S+ \S{12} ~7$/
   )
 })
 

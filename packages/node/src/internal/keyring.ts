@@ -36,7 +36,7 @@ export const layerMachine: Layer.Layer<never> = Layer.effect(
       } catch (error) {
         fork(
           Effect.logWarning(
-            `only this process can replay its secret mutations (${(error as Error).message}); set DISTRI_SECRET or DISTRI_KEY`
+            `only this process can replay the outcomes of its mutations (${(error as Error).message}); set DISTRI_SECRET or DISTRI_KEY`
           )
         )
         return [newSecret()]
@@ -74,16 +74,31 @@ const readOrCreate = (file: string) => {
 
 const [nonceBytes, tagBytes] = [12, 16]
 
+/**
+ * Counts up from a random start. One key seals every outcome of a cloud, and random nonces are safe for only 2^32.
+ * The result is valid until the next call.
+ */
+const makeNonces = () => {
+  const nonce = crypto.randomBytes(nonceBytes)
+  return () => {
+    nonce.writeUIntBE((nonce.readUIntBE(6, 6) + 1) % 2 ** 48, 6, 6)
+    return nonce
+  }
+}
+
 const makeSecret = (material: string): Secret => {
   const derive = (use: string) =>
     Buffer.from(crypto.hkdfSync("sha256", material, "", `distri/outcome/${use}/1`, 32))
-  const [macKey, sealKey] = [derive("mac").toString("hex"), derive("seal")]
+  const macKey = derive("mac").toString("hex")
+  // A cipher takes several times as long to start from bytes.
+  const sealKey = crypto.createSecretKey(derive("seal"))
+  const nextNonce = makeNonces()
   return {
     id: derive("id").toString("base64url", 0, 6),
     // SHA-3 needs no HMAC, which costs twice as much in Node.js: a key as the prefix is enough.
     mac: (text) => crypto.hash("sha3-256", macKey + text, "base64url"),
     seal: (text, context) => {
-      const nonce = crypto.randomBytes(nonceBytes)
+      const nonce = nextNonce()
       const cipher = crypto.createCipheriv("aes-256-gcm", sealKey, nonce)
       cipher.setAAD(Buffer.from(context))
       const parts = [nonce, cipher.update(text), cipher.final(), cipher.getAuthTag()]

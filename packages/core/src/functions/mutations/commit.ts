@@ -25,7 +25,6 @@ import * as Limits from "../internal/limits.ts"
 import * as Outcomes from "./outcomes.ts"
 import * as Contention from "./pure/Contention.ts"
 import { retry } from "./retries.ts"
-import { formOf } from "./secrecy.ts"
 import type { Call, ReplyOrRetry, Round } from "./call.ts"
 
 /** Commits the outcome, with the reads and writes of `tx`. */
@@ -48,9 +47,8 @@ export const commitDefect = (round: Round, error: unknown): ReplyOrRetry =>
 
 /** Its own, after its fence if it has one (`fence.ts`). */
 export const toMutations = (round: Round, outcome: Outcomes.Outcome, tx?: Recorded) => {
-  const { id, service } = round.call
   const { batch, large } = toCommit(tx)
-  const mutation = Outcomes.toMutation(id, formOf(service, outcome), batch, outcome)
+  const mutation = Outcomes.toMutation(round.call.id, batch, outcome)
   return [...round.fence, large ? { ...mutation, large } : mutation]
 }
 

@@ -1,8 +1,9 @@
 /**
- * Stores an outcome so that nothing in the database follows from the payload without a secret of the `Keyring`.
+ * Stores an outcome so that nothing in the database reveals it or the payload without a secret of the `Keyring`.
  *
- * The fingerprint then names only the service and the key. The text of the outcome is `ID MAC JSON`, or
- * `ID MAC ~SEALED`: the id of the secret, and its MAC of the call. Both are stored formats.
+ * The fingerprint names only the service and the key. The text of the outcome is `ID MAC ~SEALED`: the id of the
+ * secret, its MAC of the call, and the encrypted JSON. `ID MAC JSON` is for a call without a result, and releases up to
+ * 0.6.0 wrote it for others too. Both are stored formats.
  */
 import * as Fingerprint from "@distri/store/value/Fingerprint"
 import type { Secret } from "../Keyring.ts"
@@ -19,9 +20,9 @@ export const macOf = (id: CallId, secret: Secret = id.keyring()[0]): string => {
   return id.mac.text
 }
 
-export const write = (id: CallId, { json, kind }: Outcome, seals: boolean): Outcome => {
+export const write = (id: CallId, { json, kind }: Outcome): Outcome => {
   const [secret] = id.keyring()
-  const body = seals ? `~${secret.seal(json, textOf(id))}` : json
+  const body = json === "null" ? json : `~${secret.seal(json, textOf(id))}`
   return { kind, json: `${secret.id} ${macOf(id, secret)} ${body}` }
 }
 

@@ -1,7 +1,7 @@
 /**
  * Stores how a mutation ended under its idempotency key, so that every retry ends in the same way (FN1).
  *
- * The commit carries the outcome (`store/apply/mutations.ts`), and `secrecy.ts` chooses its form. The keys, their
+ * The commit carries the outcome (`store/apply/mutations.ts`), and `keyedOutcomes.ts` seals it. The keys, their
  * fingerprints and the text of an outcome are stored formats.
  */
 import * as Cause from "effect/Cause"
@@ -37,7 +37,6 @@ import type { Keyring, Secret } from "../Keyring.ts"
 import * as KeyedOutcomes from "./keyedOutcomes.ts"
 import * as ScratchOutcomes from "./scratchOutcomes.ts"
 import * as Limits from "../internal/limits.ts"
-import type { Form } from "./secrecy.ts"
 
 /** The result or the typed error as JSON. A defect may quote anything, so only the node's log has its cause. */
 export interface Outcome {
@@ -177,13 +176,8 @@ export const recall = (
   })
 }
 
-export const toMutation = (
-  id: CallId,
-  form: Form,
-  batch: typeof Batch.Type,
-  outcome: Outcome
-): Mutation => {
-  const { json, kind } = KeyedOutcomes.write(id, outcome, form === "sealed")
+export const toMutation = (id: CallId, batch: typeof Batch.Type, outcome: Outcome): Mutation => {
+  const { json, kind } = KeyedOutcomes.write(id, outcome)
   const fingerprint = KeyedOutcomes.fingerprintOf(id)
   return { key: id.place.key, seq: id.place.seq, fingerprint, batch, outcome: `${kind} ${json}` }
 }

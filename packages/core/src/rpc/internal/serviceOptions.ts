@@ -40,8 +40,6 @@ export interface ServiceOptions {
   readonly limit?: Limits | undefined
   /** Set by `Query.make` and `Mutation.make`. */
   readonly kind?: "query" | "mutation" | undefined
-  /** Set by `Mutation.make`. */
-  readonly secret?: boolean | undefined
 }
 
 /**

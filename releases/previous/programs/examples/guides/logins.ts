@@ -8,8 +8,7 @@ import { Me } from "./shop.ts"
 class Login extends Mutation.make("Login", {
   user: Me.optional,
   payload: Schema.Struct({ email: Schema.String, password: Schema.String }),
-  success: Schema.String,
-  secret: true
+  success: Schema.String
 }) {}
 
 /** A placeholder that accepts any password. `examples/conduit/users.ts` has a real check. */

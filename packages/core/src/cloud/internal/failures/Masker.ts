@@ -10,7 +10,6 @@ import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import type { AST } from "effect/SchemaAST"
 import { builtInName } from "../../../effectInternals.ts"
-import { isSecretName } from "../../../functions/mutations/secrecy.ts"
 import { withoutMarks } from "../../../rpc/codec/jsonMarks.ts"
 import { unshared } from "../../../rpc/codec/unshared.ts"
 import { hidden, maskCredentials, secretsIn, valuesIn } from "./mask.ts"
@@ -19,6 +18,15 @@ export { secretsIn }
 
 /** Masking takes time for each secret and character. Listings show only half as many characters. */
 const [secretsMax, jsonMaxLength] = [4000, 4000]
+
+const secretNames = [
+  /pass_?(word|wd|phrase|code)|secret|credential|mnemonic|(api|private)_?key|tokens?$/i,
+  /(^|_)(pass|pwd?|pin|t?otp|jwt|sid|bearer|cookie|authorization|session(_?id)?)s?$/i,
+  /(access|activation|auth|authorization|backup|confirm|confirmation|encryption|invitation|invite|license|login|magic|[2m]_?fa|otp|pin|recovery|reset|security|seed|session|signed|signing|verification|verify)_?(code|key|link|phrase|ur[il])s?$/i
+]
+
+export const isSecretName = (name: PropertyKey) =>
+  secretNames.some((each) => each.test(String(name).replaceAll(/-|(?<=[a-z])(?=[A-Z])/g, "_")))
 
 /** Masks all that is shown of one job, run, message or event. It remembers secrets, so pass the JSON first. */
 export class Masker {
