@@ -17,6 +17,11 @@ export class FileHost extends Context.Service<
       file: StreamedFile<E, R>,
       owner?: string
     ) => Effect.Effect<StoredFile, E | StorageUnavailable, R>
+    /** For the program's code, so it checks who acts. */
+    readonly open: (
+      file: StoredFile
+    ) => Stream.Stream<Uint8Array, FileNotFound | StorageUnavailable>
+    /** For a download whose query has returned the file. */
     readonly read: (
       fileId: string,
       range?: { readonly start: number; readonly end: number }

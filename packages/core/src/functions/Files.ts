@@ -16,8 +16,14 @@ export const put = <E = never, R = never>(
 ): Effect.Effect<StoredFile, E | StorageUnavailable, R | Database> =>
   FileHost.use((host) => host.put(file)) as never
 
-/** It checks no user, so take `file` from a document, and not from a caller. @category getters */
+/**
+ * The bytes of a file from a payload or a document. A call whose payload has a file that its caller may not have never
+ * reaches its handler. In a job under `Me.as(user)`, that user must be allowed to have the file. A route of a program
+ * with users needs `Me.as(user)` or `asSystem`.
+ *
+ * @category getters
+ */
 export const read = (
   file: StoredFile
 ): Stream.Stream<Uint8Array, FileNotFound | StorageUnavailable, Database> =>
-  Stream.unwrap(FileHost.useSync((host) => host.read(file.fileId))) as never
+  Stream.unwrap(FileHost.useSync((host) => host.open(file))) as never

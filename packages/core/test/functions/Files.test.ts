@@ -22,6 +22,7 @@ import * as SimDisk from "../../../simulation/src/disk/SimDisk.ts"
 import { FileRecords, Holds, KeepFreeMs } from "../../src/database/node/internal/fileRecords.ts"
 import { mentionedIds } from "../../src/database/node/internal/mentionedIds.ts"
 import {
+  asSystem,
   Backup,
   Collection,
   Database,
@@ -240,7 +241,7 @@ withBothSweepers("[FI4] a caller cannot take the file of another", function* () 
   yield* asBob(Effect.andThen(call(Push, { id: "a", file }), call(Push, { id: "b", file })))
   yield* fails(call(Save, { _id: "c", photos: [file] }), "somebody else has uploaded")
   assert.strictEqual(
-    yield* Effect.provide(Stream.mkString(Stream.decodeText(Files.read(file))), node),
+    yield* Effect.provide(asSystem(Stream.mkString(Stream.decodeText(Files.read(file)))), node),
     "of a job"
   )
 })

@@ -6,7 +6,7 @@ import { simulated } from "../../../harness/simulated.ts"
 import { long } from "../../../harness/tags.ts"
 import { Holds, KeepFreeMs } from "../../src/database/node/internal/fileRecords.ts"
 import { replay } from "../../src/database/node/Replay.ts"
-import { Backup, CloudNode, Database, Files } from "../../src/index.ts"
+import { asSystem, Backup, CloudNode, Database, Files } from "../../src/index.ts"
 import * as Archive from "../../src/storage/Archive.ts"
 import { MemoryBucket } from "../../src/storage/MemoryBucket.ts"
 import { find } from "../../src/storage/pure/RestorePoints.ts"
@@ -44,7 +44,10 @@ long(simulated)("[FI6] a moment is restored with a deleted file that no backup h
     const wanted = collections.filter(({ name }) => name === Albums.collection)
     yield* Backup.restore(client.documents, wanted, { onConflict: "replace" })
     yield* Effect.sleep(2 * keepMs)
-    const text = yield* Effect.provide(Stream.mkString(Stream.decodeText(Files.read(file))), node)
+    const text = yield* Effect.provide(
+      asSystem(Stream.mkString(Stream.decodeText(Files.read(file)))),
+      node
+    )
     assert.deepStrictEqual([yield* albums.count({ _id: "a" }), yield* holds, text], [1, 1, "brief"])
   }).pipe(
     Effect.scoped,

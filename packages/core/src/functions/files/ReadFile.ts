@@ -1,4 +1,4 @@
-/** The service from which a gateway gets the bytes of a file, once a query has returned its secret id. */
+/** The service from which a gateway gets the bytes of a file, once a query has returned it (FI17). */
 import * as Schema from "effect/Schema"
 import { FileNotFound, StorageUnavailable, StoredFile } from "../../database/protocol/StoredFile.ts"
 import * as Service from "../../rpc/Service.ts"

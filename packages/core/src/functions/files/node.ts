@@ -2,8 +2,8 @@
 import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
 import * as FiberSet from "effect/FiberSet"
+import { constVoid } from "effect/Function"
 import * as Layer from "effect/Layer"
-import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import * as Tree from "@distri/store/tree/Tree"
 import type { Any } from "../../database/collection/Collection.ts"
@@ -17,6 +17,7 @@ import {
   KeepFreeMs,
   updateRecord
 } from "../../database/node/internal/fileRecords.ts"
+import { RawDatabase } from "../../database/node/RawDatabase.ts"
 import { pickDefined } from "../../database/protocol/internal/pickDefined.ts"
 import {
   FileNotFound,
@@ -24,12 +25,15 @@ import {
   StorageUnavailable
 } from "../../database/protocol/StoredFile.ts"
 import { Halt } from "../../Halt.ts"
+import { type Callers, judgeCaller, PeerIdentity } from "../../rpc/Access.ts"
+import { deny } from "../../rpc/denial.ts"
 import { baseName, slices, type StreamedFile } from "../../rpc/files.ts"
 import type * as Service from "../../rpc/Service.ts"
 import { NodeStorage } from "../../storage/NodeStorage.ts"
 import { isNotFound, StorageError } from "../../storage/StorageError.ts"
 import { declaresFiles } from "../declaresFiles.ts"
 import { FileHost } from "../FileHost.ts"
+import * as Access from "./access.ts"
 import { ReadFile } from "./ReadFile.ts"
 import { keyOf, sweep } from "./sweep.ts"
 
@@ -43,7 +47,7 @@ export const areUsedBy = (
     .includes(true) ||
   Array.from(services).some(({ successSchema }) => isStoredFile(successSchema.ast))
 
-const make = Effect.gen(function* () {
+const make = Effect.fnUntraced(function* (services: ReadonlyArray<Service.Any>) {
   const { guard } = yield* Halt
   const fork = yield* FiberSet.makeRuntime<Effect.Services<typeof sweep>>()
   let isInUse = false
@@ -53,18 +57,36 @@ const make = Effect.gen(function* () {
     isInUse = true
     fork(guard(sweep))
   })
-  return FileHost.of({ put: yield* makePut, read: yield* makeRead })
+  return FileHost.of({ put: yield* makePut, ...(yield* makeRead(services)) })
 })
 
-export const layer = Layer.provideMerge(
-  ReadFile.toLayer(({ fileId, ...range }) =>
-    Stream.unwrap(FileHost.useSync(({ read }) => read(fileId, range))).pipe(
-      Stream.map(slices),
-      Stream.flattenIterable
-    )
-  ),
-  Layer.effect(FileHost, make)
-)
+/** `database`: the option of the node. */
+export const layer = (services: ReadonlyArray<Service.Any>, database: Callers | undefined) =>
+  Layer.provideMerge(
+    ReadFile.toLayer(({ fileId, ...range }) =>
+      Effect.andThen(checkGateway(services, database), FileHost).pipe(
+        Effect.map(({ read }) => read(fileId, range)),
+        Stream.unwrap,
+        Stream.map(slices),
+        Stream.flattenIterable
+      )
+    ),
+    Layer.effect(FileHost, make(services))
+  )
+
+/** Whoever may name any user, or read any document, could get any file anyway (FI17). */
+const checkGateway = Effect.fnUntraced(function* (
+  services: ReadonlyArray<Service.Any>,
+  database: Callers | undefined
+) {
+  const identity = yield* PeerIdentity
+  if (identity._tag !== "Client" || !Access.hasUsers(yield* RawDatabase, services)) return
+  if (Access.usersOf(services).some(({ trust }) => trust.includes(identity.name))) return
+  if (typeof database === "function" && !judgeCaller(database, { identity }, constVoid)) return
+  yield* deny(
+    "this key may not read files by their id; list its name in the option trust of a user"
+  )
+})
 
 /** Of a name or a type. The end of a name has its extension. */
 const lengthMax = 255
@@ -113,16 +135,16 @@ const begin = Effect.fnUntraced(function* (
   yield* documents.execute({ _tag: "Batch", operations: [add, updateRecord(id, freeNow)] })
 })
 
-const makeRead = Effect.gen(function* () {
-  const [{ documents }, storage] = [yield* Database, yield* NodeStorage]
-  const read: FileHost["Service"]["read"] = Effect.fnUntraced(function* (fileId, range) {
-    const found = yield* documents.get(FileRecords.collection, fileId).pipe(
-      Effect.catchTag("CollectionNotFound", () => Effect.succeedNone),
-      Effect.mapError(ofDatabase)
-    )
-    const { size = 0, state } = (Option.getOrUndefined(found)?.document ?? {}) as FileRecord
+const makeRead = Effect.fnUntraced(function* (services: ReadonlyArray<Service.Any>) {
+  const [database, storage] = [yield* RawDatabase, yield* NodeStorage]
+  const hasUsers = Access.hasUsers(database, services)
+  const recordOf = Effect.fnUntraced(function* (fileId: string) {
+    const record = yield* Effect.mapError(Access.recordOf(database, fileId), ofDatabase)
+    return record?.state === "stored" ? record : yield* new FileNotFound()
+  })
+  const bytesOf = ({ _id: fileId, size = 0 }: FileRecord, range?: Range) => {
     const { end = size, start = 0 } = range ?? {}
-    if (state !== "stored" || end > size) return yield* new FileNotFound()
+    if (end > size) return Stream.fail(new FileNotFound())
     if (start >= end) return Stream.empty
     let missing = end - start
     const lost = Effect.andThen(
@@ -138,9 +160,23 @@ const makeRead = Effect.gen(function* () {
       ),
       Stream.onEnd(Effect.suspend(() => (missing === 0 ? Effect.void : lost)))
     )
+  }
+  const read: FileHost["Service"]["read"] = (fileId, range) =>
+    Stream.unwrap(Effect.map(recordOf(fileId), (record) => bytesOf(record, range)))
+  const open: FileHost["Service"]["open"] = Effect.fnUntraced(function* ({ fileId, size, type }) {
+    const record = yield* recordOf(fileId)
+    if (record.size !== size || record.type !== type) return yield* Effect.die(new Error(madeUp))
+    if (hasUsers) yield* Effect.mapError(Access.checkReader(database, record), ofDatabase)
+    return bytesOf(record)
   }, Stream.unwrap)
-  return read
+  return { open, read }
 })
+
+type Range = Parameters<FileHost["Service"]["read"]>[1]
+
+/** An id alone is only a text, which no check of a payload takes for a file. */
+const madeUp =
+  "Files.read got a file whose size or type is not the stored one; pass a StoredFile unchanged, and make none from an id"
 
 const tooSlow = () => new StorageUnavailable({ message: "the upload has taken over 12 hours" })
 

@@ -5,10 +5,12 @@ import * as Layer from "effect/Layer"
 import type * as Rpc from "effect/rpc/Rpc"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import type { Database } from "../../database/node/Database.ts"
-import { MutationContext, UserCheck } from "../../rpc/internal/intercept.ts"
+import { RawDatabase } from "../../database/node/RawDatabase.ts"
+import { MutationContext, PayloadCheck, UserCheck } from "../../rpc/internal/intercept.ts"
 import * as Service from "../../rpc/Service.ts"
 import { userCheck, visibleTo } from "../queries/plainServices.ts"
 import { byGate } from "../access/policies.ts"
+import { payloadCheck } from "../files/access.ts"
 import { LiveService } from "../protocol/LiveService.ts"
 import { definitionKey, Runner } from "../internal/definition.ts"
 import { Mutations } from "../mutations/mutations.ts"
@@ -34,6 +36,12 @@ export const layer = (services: Services, node: string) => {
   const checkHandlers = Effect.forEach([...queries, ...mutations], checkHandler)
   return Layer.mergeAll(
     Layer.effect(UserCheck, Queries.useSync(installAccess)),
+    Layer.effect(
+      PayloadCheck,
+      Effect.map(RawDatabase, (raw) =>
+        payloadCheck(raw, services as ReadonlyMap<string, Service.Any>)
+      )
+    ),
     Layer.succeed(MutationContext, trackForks),
     mutations.length === 0 ? Layer.empty : Layer.effect(Mutations, Mutations.make()),
     queries.length === 0 ? Layer.empty : Layer.unwrap(serveLive(queries, node))

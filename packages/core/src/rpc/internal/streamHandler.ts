@@ -1,6 +1,8 @@
 /** Runs the handler of a service that receives or returns a stream. */
+import * as Context from "effect/Context"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
 import * as Queue from "effect/Queue"
 import * as Stream from "effect/Stream"
 import type { Duplex, Encoder } from "../Duplex.ts"
@@ -9,6 +11,7 @@ import { StreamFailure } from "../failStreamWhen.ts"
 import * as Files from "../files.ts"
 import type { Draining } from "../RpcError.ts"
 import type * as Service from "../Service.ts"
+import { PayloadCheck } from "./intercept.ts"
 import { type BodyCodec, inputWithinBudget, WrappedRpcError } from "./serverCodecs.ts"
 
 /** The node's end of a streaming call. */
@@ -46,8 +49,9 @@ export const run = Effect.fnUntraced(function* (
     Effect.andThen(Deferred.fail(ended, failure), Effect.never)
   const orInterrupt = <A>(items: Stream.Stream<A, WrappedRpcError>) =>
     items.pipe(Stream.catch((error) => Stream.fromEffect(interruptHandler(error))))
-  const payload = decoder
-    ? withInput(service, payloadWithoutStream, duplex.read(decoder, inputChunkSize), orInterrupt)
+  const items = decoder && checked(service, duplex.read(decoder, inputChunkSize))
+  const payload = items
+    ? withInput(service, payloadWithoutStream, items, orInterrupt)
     : payloadWithoutStream
 
   const runHandler = Effect.gen(function* () {
@@ -71,6 +75,14 @@ export const run = Effect.fnUntraced(function* (
   })
   return yield* Effect.raceAllFirst([runHandler, failAfterDrain, Deferred.await(ended)])
 })
+
+/** In the context of the call, because the handler may read the items for another user. */
+const checked = <A, E>(service: Service.Any, items: Stream.Stream<A, E>) => {
+  const { context } = Fiber.getCurrent()!
+  const check = Context.getOrUndefined(context, PayloadCheck)?.(service)
+  if (check === undefined || Parts.of(service).file) return items
+  return Stream.tap(items, (item) => Effect.setContext(check(item) ?? Effect.void, context))
+}
 
 /** The input stream is the whole payload, one of its fields, or the bytes of its file. */
 const withInput = (

@@ -1,0 +1,152 @@
+/**
+ * Decides who may have a file outside of mutations, which `attach.ts` checks (FI15, FI16).
+ *
+ * A file reaches code from a document, which the gate has checked, or from a caller. So a call is refused where it
+ * enters if it names a file that its caller may not have, whatever its handler would do with that file.
+ */
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
+import * as Redacted from "effect/Redacted"
+import { outside } from "../../database/caller/internal/gated.ts"
+import type { Database } from "../../database/node/Database.ts"
+import {
+  type FileRecord,
+  FileRecords,
+  type Hold,
+  Holds,
+  referencesIn
+} from "../../database/node/internal/fileRecords.ts"
+import { idPattern } from "../../database/protocol/StoredFile.ts"
+import { Acting, CurrentPlace, type Named, type Place } from "../../rpc/Actor.ts"
+import { deny } from "../../rpc/denial.ts"
+import type { PayloadCheck } from "../../rpc/internal/intercept.ts"
+import { redirect } from "../../rpc/RequestContext.ts"
+import * as Service from "../../rpc/Service.ts"
+
+/** Without a gate, because a record and its holds belong to no user. */
+type Raw = Database["Service"]
+
+/** The kinds of users that `services` have. */
+export const usersOf = (services: Iterable<Service.Any>) =>
+  Array.from(services).flatMap((service) => Service.optionsOf(service).user ?? [])
+
+/** If not, the node has nobody to keep apart. */
+export const hasUsers = ({ host }: Raw, services: Iterable<Service.Any>): boolean =>
+  host!.gate.options.ruled.size > 0 || usersOf(services).length > 0
+
+export const recordOf = ({ documents }: Raw, fileId: string) =>
+  documents.get(FileRecords.collection, fileId).pipe(
+    Effect.catchTag("CollectionNotFound", () => Effect.succeedNone),
+    Effect.map((found) => Option.getOrUndefined(found)?.document as FileRecord | undefined)
+  )
+
+/** Checks the payload of each call to one of `services`, and each item that a call streams to it. */
+export const payloadCheck = (
+  database: Raw,
+  services: ReadonlyMap<string, Service.Any>
+): PayloadCheck => {
+  const applies = hasUsers(database, services.values())
+  return (service) => {
+    const { callers, kind, user } = Service.optionsOf(service)
+    const isOwnCall = callers === "nodes" && user === undefined
+    if (!applies || !services.has(service._tag) || kind === "mutation" || isOwnCall)
+      return undefined
+    const place = { name: service._tag, isBackground: false }
+    const check = Effect.fnUntraced(
+      function* (fileId: string) {
+        const caller: unknown = user && Context.getOrUndefined(yield* Effect.context<never>(), user)
+        const actor =
+          user && ({ _tag: "Named", kind: user.key, user: caller, lookup: "due" } as const)
+        const record = yield* recordOf(database, fileId)
+        if (record && !(yield* mayHave(database, record, actor, place))) yield* deny(foreignPayload)
+      },
+      Effect.catch(({ message }) => redirect(message))
+    )
+    return (payload) => {
+      const fileIds = filesIn(payload)
+      return fileIds && Effect.forEach(fileIds, check, { discard: true })
+    }
+  }
+}
+
+const foreignPayload =
+  'its payload has a file that somebody else has uploaded, and that no rule shows to the caller; send the id of its document instead. A service that only the program calls needs callers: "nodes", and no user'
+
+/** A handler has only the files that were checked where they entered, unless it has named another user since. */
+export const checkReader = Effect.fnUntraced(function* (database: Raw, record: FileRecord) {
+  const [actor, place] = [yield* Acting, yield* CurrentPlace]
+  if (actor === undefined && place === undefined)
+    return yield* Effect.die(
+      new Error(
+        `${outside.name}, such as a route, reads a file for nobody; set a user with Me.as(user), or wrap the code in asSystem(...) if it may read all files`
+      )
+    )
+  if (actor?._tag !== "Named" || place?.isBackground === false) return
+  // The payload of a job was checked when it was offered, and that of a route never.
+  if (!(yield* mayHave(database, record, actor, place ?? { ...outside, isBackground: false })))
+    yield* deny(
+      "it reads a file that somebody else has uploaded, and that no rule shows to its user; wrap the code in asSystem(...) if it may read all files"
+    )
+})
+
+const holdsPerPage = 250
+
+/** A guest has the empty id. An `open` collection counts only in the background, since it shows nothing to a caller. */
+const mayHave = Effect.fnUntraced(function* (
+  { documents, host }: Raw,
+  { _id: fileId, freeAt, owner }: FileRecord,
+  actor: Named | undefined,
+  place: Place
+) {
+  const { gate } = host!
+  if (owner === (Object(actor?.user).id ?? "") || (owner === undefined && freeAt)) return true
+  if (actor === undefined) return false
+  // A hold outlasts the reference, and also stands for a mere mention.
+  const shows = Effect.fnUntraced(function* ({ collection, id }: Hold) {
+    const isRuled = gate.options.ruled.has(collection)
+    if (!isRuled && !(place.isBackground && gate.isOpenToAll({ collection }))) return false
+    const found = Option.getOrUndefined(yield* documents.get(collection, id))
+    if (!referencesIn(found?.document).some((each) => each.fileId === fileId)) return false
+    return !isRuled || (yield* gate.visibleTo(actor, collection, place)).has(found!)
+  })
+  for (let last = `${fileId}/`; ;) {
+    const filter = { _id: { $gt: last, $lt: `${fileId}0` } }
+    const { found, next } = yield* documents.read(
+      { collection: Holds.collection, filter },
+      { limit: holdsPerPage }
+    )
+    for (const { document } of found) {
+      const isShown = yield* shows(document as Hold).pipe(
+        Effect.catchTag("CollectionNotFound", () => Effect.succeed(false)),
+        // The collection has no rule for this kind of user, or that rule refuses the user.
+        Effect.catchDefect(() => Effect.succeed(false))
+      )
+      if (isShown) return true
+    }
+    if (next === undefined) return false
+    last = String(found.at(-1)!.document["_id"])
+  }
+})
+
+/** The ids of the values that `Files.read` would accept, whatever their schema. Undefined if there are none. */
+const filesIn = (payload: unknown): Set<string> | undefined => {
+  if (!isWalked(payload)) return undefined
+  let fileIds: Set<string> | undefined
+  const parts = new Set([payload])
+  for (const part of parts) {
+    const { fileId, size } = part as { readonly fileId?: unknown; readonly size?: unknown }
+    if (typeof fileId === "string" && size !== undefined && idPattern.test(fileId))
+      (fileIds ??= new Set()).add(fileId)
+    for (const child of childrenOf(part)) if (isWalked(child)) parts.add(child)
+  }
+  return fileIds
+}
+
+const isWalked = (value: unknown): value is object =>
+  typeof value === "object" && value !== null && !ArrayBuffer.isView(value)
+
+const childrenOf = (value: object): Iterable<unknown> => {
+  if (Array.isArray(value) || value instanceof Map || value instanceof Set) return value
+  return Redacted.isRedacted(value) ? [Redacted.value(value)] : Object.values(value)
+}

@@ -1,0 +1,147 @@
+/** Who gets the bytes of a file outside of mutations. */
+import { assert } from "@effect/vitest"
+import { Cause, type Context, Effect, Layer, Option, Redacted, Schema, Stream } from "effect"
+import { RpcGroup } from "effect/rpc"
+import { fileOf } from "../../../harness/albums.ts"
+import { clientAs, cloudKey, keyOf } from "../../../harness/callers.ts"
+import { ReadFile } from "../../src/functions/files/ReadFile.ts"
+import {
+  asSystem,
+  Client,
+  Collection,
+  Database,
+  Files,
+  Query,
+  Service,
+  StoredFile,
+  Upload
+} from "../../src/index.ts"
+import { inBackground } from "../../src/rpc/Actor.ts"
+import { MemoryBucket } from "../../src/storage/MemoryBucket.ts"
+import { StandIn } from "../../src/storage/Storage.ts"
+import { ada, Me, startNode, tagOf, test } from "./users.ts"
+
+const { String: Text, Struct } = Schema
+const document = Struct({ _id: Text, reader: Text, file: Schema.NullOr(StoredFile) })
+class Shares extends Collection.make("shares", { document }) {}
+class Scans extends Collection.make("scans", { document, open: true }) {}
+
+const reads = { payload: StoredFile, success: Text }
+class Send extends Upload.make("Send", { user: Me }) {}
+class Read extends Service.make("Read", { ...reads, user: Me }) {}
+class ForGuests extends Service.make("ForGuests", reads) {}
+class Own extends Service.make("Own", { ...reads, callers: "nodes" }) {}
+class Relay extends Service.make("Relay", { ...reads, user: Me }) {}
+class Echo extends Query.make("Echo", { user: Me, payload: StoredFile, success: StoredFile }) {}
+class Nested extends Service.make("Nested", {
+  user: Me,
+  payload: Schema.ReadonlyMap(Text, Schema.Option(Schema.Redacted(Struct(StoredFile.fields)))),
+  success: Text
+}) {}
+class Items extends Service.make("Items", {
+  user: Me,
+  payload: Service.input(StoredFile),
+  success: Text
+}) {}
+class ById extends Service.make("ById", { user: Me, payload: Text, success: Text }) {}
+
+const textOf = (file: StoredFile) =>
+  Effect.orDie(Stream.mkString(Stream.decodeText(Files.read(file))))
+const own = ({ id }: { readonly id: string }) => Effect.succeed({ reader: id })
+const bob = Me.as({ id: "bob" })
+
+const start = Effect.gen(function* () {
+  const handlers = Layer.mergeAll(
+    Shares.rules(Me, { read: own, write: own }),
+    Send.toLayer(() => Effect.succeed(true)),
+    Read.toLayer(textOf),
+    ForGuests.toLayer(textOf),
+    Own.toLayer(textOf),
+    Relay.toLayer((file) => Effect.orDie(Client.use(({ call }) => call(Own, file)))),
+    Echo.toLayer((file) => Effect.succeed(file)),
+    Nested.toLayer(() => Effect.succeed("secret")),
+    Items.toLayer((files) => Stream.mkString(Stream.mapEffect(files, textOf))),
+    ById.toLayer((fileId) => textOf({ fileId, name: "a", type: "text/plain", size: 0 }))
+  )
+  const Api = RpcGroup.make(Send, Read, ForGuests, Own, Relay, Echo, Nested, Items, ById)
+  const { context } = yield* startNode(Api, handlers, { collections: [Shares, Scans] })
+  const client = yield* clientAs(cloudKey)
+  const file = yield* ada(client.upload(Send, { file: fileOf("secret") }))
+  const store = (
+    definition: typeof Shares | typeof Scans,
+    reader: string,
+    held = file as {} | null
+  ) =>
+    Database.use(({ documents }) =>
+      Collection.over(documents, definition as typeof Shares).replace(
+        { _id: "a", reader, file: held as StoredFile },
+        { upsert: true }
+      )
+    ).pipe(asSystem, Effect.provide(context))
+  return { client, context, file, store }
+}).pipe(
+  Effect.provideServiceEffect(
+    StandIn,
+    Effect.sync(() => new MemoryBucket())
+  )
+)
+
+test("[FI15] a call names only a file that its caller has uploaded, or that a rule shows it", function* () {
+  const { client, file, store } = yield* start
+  const nested = new Map([["a", Option.some(Redacted.make(file))]])
+  const ways: ReadonlyArray<Effect.Effect<unknown, { readonly _tag: string }>> = [
+    client.call(Read, file),
+    client.call(Relay, file),
+    Effect.as(client.call(Echo, file), "secret"),
+    client.call(Nested, nested),
+    client.upload(Items, Stream.make(file))
+  ]
+  const gets = (as: typeof bob, expected: string) =>
+    Effect.map(as(Effect.forEach(ways, (way) => tagOf(way))), (all) =>
+      assert.deepEqual(
+        all,
+        ways.map(() => expected)
+      )
+    )
+  yield* gets(ada, "secret")
+  yield* gets(bob, "NotAuthorized")
+  yield* store(Scans, "bob")
+  yield* store(Shares, "eve")
+  yield* gets(bob, "NotAuthorized")
+  yield* store(Shares, "bob")
+  yield* gets(bob, "secret")
+  yield* store(Shares, "bob", null)
+  yield* gets(bob, "NotAuthorized")
+  assert.equal(yield* tagOf(client.call(ForGuests, file)), "NotAuthorized")
+  assert.equal(yield* bob(tagOf(client.call(ById, file.fileId))), "ServiceFailed")
+})
+
+test("[FI16] a job or a route reads a file only if the user for whom it acts may have it", function* () {
+  const { context, file, store } = yield* start
+  const readIn = (place: Context.Context<Database>) =>
+    Effect.forEach(
+      [textOf(file), asSystem(textOf(file)), ada(textOf(file)), bob(textOf(file))],
+      (read) =>
+        Effect.provideContext(read, place).pipe(
+          Effect.catchCause((cause) =>
+            Effect.succeed(/for nobody|no rule shows/.exec(Cause.pretty(cause))?.[0])
+          )
+        )
+    )
+  const [route, job] = [readIn(context), readIn(inBackground(context, "a job"))]
+  assert.deepEqual(yield* job, ["secret", "secret", "secret", "no rule shows"])
+  yield* store(Scans, "")
+  assert.deepEqual(yield* job, ["secret", "secret", "secret", "secret"])
+  assert.deepEqual(yield* route, ["for nobody", "secret", "secret", "no rule shows"])
+  yield* store(Shares, "bob")
+  assert.deepEqual(yield* route, ["for nobody", "secret", "secret", "secret"])
+})
+
+test("[FI17] only a key that is trusted with users reads a file by its id", function* () {
+  const { fileId, size } = (yield* start).file
+  const read = Effect.fnUntraced(function* (name: string) {
+    const bytes = (yield* clientAs(keyOf(name))).stream(ReadFile, { fileId, start: 0, end: size })
+    return yield* tagOf(Stream.mkString(Stream.decodeText(bytes)))
+  })
+  assert.deepEqual([yield* read("gateway"), yield* read("shop")], ["secret", "NotAuthorized"])
+})
