@@ -247,6 +247,20 @@ it.live("[CM13] [CM20] says what it inferred, and why a column stays text", () =
   })
 )
 
+it.live("[CM13] says that a column of numbers may hold a spreadsheet's dates", () =>
+  Effect.gen(function* () {
+    const stdin = "added,at,stock,price\n46053,46053.5,46053,46053\n45994,46054.25,12,99000"
+    const { stderr } = yield* succeed("db import items", { stdin })
+    assert.deepStrictEqual(stderr.match(/^.*spreadsheet.*$/gm), [
+      `line 2, column "added": "46053" is read as a number; if the column has a spreadsheet's dates, add --type added=date`,
+      `line 2, column "at": "46053.5" is read as a number; if the column has a spreadsheet's dates, add --type at=date`
+    ])
+    const declared = yield* succeed("db import items --type added=date,at=number", { stdin })
+    assert.notInclude(declared.stderr, "spreadsheet")
+    assert.include(declared.stdout, '"added":{"$date":"2026-01-31T00:00:00.000Z"}')
+  })
+)
+
 it.live("[CM13] says which columns lose a final zero, and how to keep it", () =>
   Effect.gen(function* () {
     const stdin = "chapter,n,edition,price\n1.10,10,1.5,2.50\n1.11,20.5,2.0,3.00"

@@ -26,8 +26,8 @@ export interface Reading {
   readonly parser: Parser
   /** The type, and the notation if that made a difference. */
   readonly label: string
-  /** Why a column that resembles another type stays text, and the flag that converts it. */
-  readonly remark?: string
+  /** Why a column that resembles another type does not get it, and the flag that converts it. */
+  readonly remark?: string | undefined
   /** Where an inferred number first loses a final zero, as 1.10 does. */
   readonly droppedZero?: string | undefined
 }
@@ -50,6 +50,9 @@ interface Candidate {
   padded?: Cell
   /** The first fraction of any length that ends in a zero. */
   finalZero?: Cell
+  /** The cells that may be a spreadsheet's dates: how many, and the first. */
+  dayCount: number
+  firstDay?: Cell
 }
 
 const inferredTypes = ["number", "date", "boolean", "json"] as const
@@ -62,6 +65,9 @@ const codeLikeNumber = /^(?:[-−]?0\d|\d+(?:\.\d+){3}$|[-−]0$)|,\d\d,/
 
 /** A spreadsheet's day number, a time finer than milliseconds, or a span such as 09:00-10:00. */
 const inexactDate = /^\d{5}|:\d\d[.,]\d{3}0*[1-9]|\s\d\d?:\d\d\s?-/
+
+/** The day numbers that spreadsheets have for the years 2000 to 2049. */
+const isDayNumber = (value: Value) => typeof value === "number" && value >= 36_526 && value < 54_789
 
 /** 2026.1.2 or 1.2.10, unlike 2026.01.02 and 1.2.2010. */
 const versionLike = /^(?=.*\b\d\b)\d+\.\d+\.\d\d?$/
@@ -125,7 +131,7 @@ export class ColumnProfile {
     this.#locale = locale
     this.#declared = declared
     this.#candidates = (declared ? parsersOf(declared, locale) : inferringParsers(locale)).map(
-      (parser) => ({ parser, certainCount: 0, fractionLengths: new Set() })
+      (parser) => ({ parser, certainCount: 0, dayCount: 0, fractionLengths: new Set() })
     )
   }
 
@@ -170,9 +176,10 @@ export class ColumnProfile {
         `${this.#describe(atClockChange)} is skipped or repeated when the clocks change; write its offset, give a fixed --time-zone such as +01:00${this.#orAsText()}`
       )
     const fitting = this.#candidates.filter(({ misfit }) => misfit === undefined)
-    const { finalZero, parser: certain } = fitting.find(({ doubt }) => doubt === undefined) ?? {}
-    if (certain === undefined) return this.#withoutCertainReading(fitting)
+    const chosen = fitting.find(({ doubt }) => doubt === undefined)
+    if (chosen === undefined) return this.#withoutCertainReading(fitting)
 
+    const { dayCount, finalZero, firstDay, parser: certain } = chosen
     const { notation, type } = certain
     const rivals = fitting.filter(({ parser }) => parser.type === type)
     let disputed = rivals.length > 1 ? this.#disputed.get(type) : undefined
@@ -191,13 +198,21 @@ export class ColumnProfile {
       ? `${type}, ${type === "number" ? "decimal " : ""}${notation}`
       : type
     const droppedZero = finalZero && this.#describe(finalZero)
-    return Result.succeed({ parser: certain, label, droppedZero })
+    const remark =
+      dayCount === this.#cellCount
+        ? `${this.#describe(firstDay!)} is read as a number; if the column has a spreadsheet's dates, add ${typeFlag([this.#name], "date")}`
+        : undefined
+    return Result.succeed({ parser: certain, label, remark, droppedZero })
   }
 
   #weigh(candidate: Candidate, cell: Cell, value: Value): void {
     const { notation, type } = candidate.parser
     if (isCertain(type, cell.text, value, this.#locale)) candidate.certainCount += 1
     else candidate.doubt ??= cell
+    if (isDayNumber(value) && /^\d{5}/.test(cell.text)) {
+      candidate.dayCount += 1
+      candidate.firstDay ??= cell
+    }
     if (notation !== "point" && notation !== "comma") return
     // Among fractions of one length, as in prices, a final zero is padding. Beside 1.9, 1.10 may be a version.
     const fraction = fractions[notation].exec(cell.text)?.[1]
