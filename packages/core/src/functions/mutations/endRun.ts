@@ -69,7 +69,7 @@ export const endOptimistic = (round: Round, state: State, run: EndedRun): ReplyO
     case "ShortenPages":
       retries.pageMaxBytes = Math.min(tx.meter.largestPageBytes / 2, Limits.outcome.max * 0.75)
       return retry(call, "page")
-    case "AddPrerequisites":
+    case "CreateCollections":
       return retryAfter(round, createMissingCollections(tx, node.documents))
     case "ReportOverload":
       return onFault(call, tx.overloaded!)!

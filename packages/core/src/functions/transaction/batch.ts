@@ -1,5 +1,5 @@
 /**
- * Turns a transaction into the batch that commits it, and checks the prerequisites of that batch.
+ * Turns a transaction into the batch that commits it, and creates the collections that the batch lacks.
  *
  * A plain batch may contain only one delete by filter. The commit validates the
  * matches of each delete, so all but the largest become deletes by id, with the same effect. A transaction that does

@@ -78,7 +78,7 @@ const rows: { readonly [P in Path]: ReadonlyArray<readonly [string, Partial<Fact
     ["a read of a hot key", contended, "TakeTurn"],
     ["a write of a group's key", { writesGroupKey: true, writesReservedKey: true }, "JoinGroup"],
     ["a write of a reserved key", { writesReservedKey: true }, "YieldAndCommit"],
-    ["a write of a missing collection", { ...contended, canCommit: false }, "AddPrerequisites"],
+    ["a write of a missing collection", { ...contended, canCommit: false }, "CreateCollections"],
     ["a read of one", { canCommit: false, hasWrites: false }, "CommitOutcomeIfCurrent"],
     ["a failure", { ...failed, ...contended }, "CommitOutcomeIfCurrent"],
     ["a failure on a current state", { ...failed, isCurrent: true }, "CommitOutcome"]

@@ -56,6 +56,7 @@ export const make = Effect.fnUntraced(function* (
     yield* append(operation, { _tag: "System" }, `language/${language}`, timeout, caller).pipe(
       Effect.tapError((error) => Effect.sync(() => (lastError = error)))
     )
+    lastError = undefined
   }, turn.withPermits(1))
 
   /** Enables what the batch needs, as far as the nodes support it. Returns the nodes that do not. */

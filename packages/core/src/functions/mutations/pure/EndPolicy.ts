@@ -86,7 +86,7 @@ export type OptimisticStep =
   | "CatchUp"
   | "StoreDefaults"
   | "ShortenPages"
-  | "AddPrerequisites"
+  | "CreateCollections"
   // These steps end the call without storing an outcome.
   | "ReportOverload"
   | "Redirect"
@@ -136,7 +136,7 @@ const tables: { readonly [P in Path]: (run: Facts) => Steps[P] } = {
       if (run.writesGroupKey) return "JoinGroup"
       return run.writesReservedKey ? "YieldAndCommit" : "Commit"
     }
-    if (run.hasSucceeded && run.hasWrites) return "AddPrerequisites"
+    if (run.hasSucceeded && run.hasWrites) return "CreateCollections"
     // Nothing is written, and no read is validated.
     return run.isCurrent ? "CommitOutcome" : "CommitOutcomeIfCurrent"
   },
