@@ -158,6 +158,10 @@ type OwnHelloFields = Pick<
 
 const helloOf = (fields: OwnHelloFields): Hello => ({ distri: 1, protocol, release, ...fields })
 
+/** Sends a hello, without any check of the other side. */
+export const greet = (connection: Connection, fields: OwnHelloFields) =>
+  send(connection, helloOf(fields))
+
 /**
  * The caller's side of the handshake: sends our hello, then reads the node's hello.
  *
@@ -167,7 +171,7 @@ export const exchange = Effect.fnUntraced(
   function* (connection: Connection, fields: OwnHelloFields) {
     const hello = helloOf(fields)
     yield* send(connection, hello)
-    return yield* negotiate(connection, hello)
+    return yield* negotiate(connection, hello, rejectOldRelease)
   },
   (effect, connection) => withHelloTimeout(effect, connection)
 )
@@ -175,16 +179,18 @@ export const exchange = Effect.fnUntraced(
 /**
  * The node's side of the handshake: reads the caller's hello, then sends our hello or a rejection.
  *
- * If the caller is compatible, `rejectionFor` decides whether to reject it for another reason.
+ * If the caller is compatible, `rejectionFor` decides whether to reject it for another reason. If its release is too
+ * old, `refuseOld` answers it.
  */
 export const accept = /* @__PURE__ */ Effect.fnUntraced(
   function* (
     connection: Connection,
     fields: OwnHelloFields,
-    rejectionFor: (theirs: Hello) => Rejection | undefined
+    rejectionFor: (theirs: Hello) => Rejection | undefined,
+    refuseOld: RefuseOld = rejectOldRelease
   ) {
     const hello = helloOf(fields)
-    const negotiated = yield* negotiate(connection, hello)
+    const negotiated = yield* negotiate(connection, hello, refuseOld)
     const why = rejectionFor(negotiated.remoteHello)
     if (why !== undefined) {
       yield* reject(connection, why)
@@ -200,14 +206,24 @@ export const accept = /* @__PURE__ */ Effect.fnUntraced(
 )
 
 /** Reads the other side's hello. If the two sides are incompatible, sends the reason and fails. */
-const negotiate = Effect.fnUntraced(function* (connection: Connection, ours: Hello) {
+const negotiate = Effect.fnUntraced(function* (
+  connection: Connection,
+  ours: Hello,
+  refuseOld: RefuseOld
+) {
   limitNext(connection, helloMaxBytes)
   const [first, ...earlyFrames] = yield* connection.receive
   const theirs = yield* decodeFirstFrame(connection.remote, first)
   if ("refused" in theirs) return yield* failWithRejection(connection, theirs)
   // A node of another cloud must not be made to stop.
-  if (isTooOld(theirs) && !isOtherCloud(ours, theirs))
-    return yield* refuseOldRelease(connection, theirs)
+  if (isTooOld(theirs) && !isOtherCloud(ours, theirs)) {
+    yield* refuseOld(connection, theirs)
+    return yield* new VersionMismatch({
+      what: "the release",
+      ours: release,
+      theirs: theirs.release
+    })
+  }
   const mismatch = findMismatch(ours, theirs)
   if (mismatch !== undefined) {
     yield* Effect.ignore(send(connection, { refused: mismatch }))
@@ -225,17 +241,15 @@ const negotiate = Effect.fnUntraced(function* (connection: Connection, ours: Hel
 const isTooOld = (hello: Hello) =>
   hello.release.localeCompare(oldestRelease, "en", { numeric: true }) < 0
 
-/**
- * The other side would add advice of its own to a mismatch, so it gets a rejection. With its `name` on the deny list,
- * a node that no other accepts also stops. On an external engine it could otherwise keep writing.
- */
-const refuseOldRelease = (connection: Connection, { node, release: theirs }: Hello) => {
-  const reason = `this cloud needs Distri ${oldestRelease} or later, but the caller runs ${theirs}; upgrade it to ${oldestRelease} first, or stop all old nodes and start them with this release`
-  return Effect.andThen(
-    reject(connection, { reason, ...(node !== undefined && { name: `node/${node}` }) }),
-    new VersionMismatch({ what: "the release", ours: release, theirs })
-  )
-}
+/** Answers the hello of a release before `oldestRelease`. */
+export type RefuseOld = (connection: Connection, theirs: Hello) => Effect.Effect<void>
+
+export const oldReleaseReason = (theirs: Hello): string =>
+  `this cloud needs Distri ${oldestRelease} or later, but the caller runs ${theirs.release}; upgrade it to ${oldestRelease} first, or stop all old nodes and start them with this release`
+
+/** The other side would add advice of its own to a mismatch, so it gets a rejection. */
+export const rejectOldRelease: RefuseOld = (connection, theirs) =>
+  reject(connection, { reason: oldReleaseReason(theirs) })
 
 /** Swaps `ours` and `theirs`, because the other side wrote them from its own point of view. */
 const failWithRejection = (

@@ -59,6 +59,8 @@ export interface ServerContext {
   readonly party?: string
   /** If absent, only the transport limits the number of connections. */
   readonly quota?: ConnectionQuota
+  /** If absent, a caller that is too old gets a rejection. */
+  readonly refuseOld?: Handshake.RefuseOld
   /** Wraps a client's connection, to count the client while it is connected. */
   readonly trackClient: <A, E>(serving: Effect.Effect<A, E>) => Effect.Effect<A, E>
   /** Handles Raft messages from another node. */
@@ -144,7 +146,8 @@ const handshakeAndServe = Effect.fnUntraced(function* (
       return name !== undefined && denyList.has(name, appliedVersionOf(identityOrReason, seen))
         ? { reason: denialMessage(name), name }
         : undefined
-    }
+    },
+    context.refuseOld
   )
   const identity = identify(proof, negotiated.remoteHello.node)
   // Only narrows the type: a string is a reason for rejection, and the handshake has failed with it.

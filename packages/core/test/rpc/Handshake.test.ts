@@ -1,10 +1,10 @@
 import { assert, describe, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
+import * as Logger from "effect/Logger"
 import { TestClock } from "effect/testing"
-import { nodeEntry } from "../../src/rpc/DenyList.ts"
 import { protocol, release } from "../../src/rpc/Handshake.ts"
-import { Transport } from "../../src/transport/Transport.ts"
+import { type Connection, Transport } from "../../src/transport/Transport.ts"
 import { address, Base, Echo, startClient, startNode } from "../../../harness/cloud.ts"
 import { passing } from "../passing.ts"
 import { simulated } from "../../../harness/simulated.ts"
@@ -72,15 +72,36 @@ describe("Handshake", () => {
           yield* connection.send(helloOf(fields))
           return JSON.parse(text((yield* connection.receive)[0]))
         })
-        const { why } = yield* answerTo({ release: "0.5.0", node: "b" })
+        const { why } = yield* answerTo({ release: "0.5.0" })
         assert.match(why.reason, /runs 0\.5\.0; upgrade it to 0\.6\.0 first/)
-        assert.equal(why.name, nodeEntry("b"), "makes the old node stop")
         assert.property(yield* answerTo({ release: "0.0.0", protocol: { min: 1, max: 1 } }), "why")
         const foreign = yield* answerTo({ release: "0.5.0", node: "b", cluster: "other" })
         assert.deepEqual([foreign.refused.what, foreign.why], ["cloud", undefined])
         for (const accepted of ["0.6.0", "0.10.0", "1.0.0"])
           assert.deepInclude(yield* answerTo({ release: accepted }), { protocol, release })
       }).pipe(Effect.scoped, Effect.provide(Base))
+  )
+
+  simulated("[CL28] an old node stops before it is ready, and the cloud logs its name", () =>
+    Effect.gen(function* () {
+      const lines: Array<string> = []
+      const logger = Logger.make(({ message }) => lines.push(String(message)))
+      yield* Effect.provide(startNode(7400), Logger.layer([logger]))
+      // Behind this proxy, today's node stands in for one of 0.5.0, which treats a conflict of names alike.
+      const { dial, listen } = yield* Transport
+      const proxy = Effect.fnUntraced(function* (caller: Connection) {
+        const node = yield* dial(address(7400))
+        const hello = JSON.parse(text((yield* caller.receive)[0]))
+        yield* node.send(helloOf({ ...hello, release: "0.5.0" }))
+        for (;;) for (const frame of yield* node.receive) yield* caller.send(frame)
+      }, Effect.scoped)
+      yield* Effect.forkScoped((yield* listen(address(7401))).run(proxy))
+      const error = yield* Effect.flip(Effect.sandbox(startNode(7402, [7401])))
+      assert.include(String(error), "upgrade-this-node-to-0.6.0-first")
+      const refusals = lines.filter((line) => line.startsWith("refused the node 127.0.0.1:7402"))
+      assert.lengthOf(refusals, 1)
+      assert.include(refusals[0], "runs 0.5.0; upgrade it to 0.6.0 first")
+    }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
   simulated("[CL28] neither a client nor a starting node accepts a node of 0.5.0", () =>

@@ -38,6 +38,7 @@ import { makeDiagnose } from "./diagnose.ts"
 import * as Stalls from "./stalls.ts"
 import * as Reporting from "./reporting.ts"
 import * as NodeList from "./nodeList.ts"
+import * as OldNodes from "./oldNodes.ts"
 import { BeforeReady } from "./storage/staleCheck.ts"
 import * as TriggerRecords from "./triggers/records.ts"
 
@@ -225,7 +226,7 @@ const leaveIfNeeded = (
 /** Builds the state and callbacks that all incoming connections share. */
 const makeConnectionContext = Effect.fnUntraced(function* (
   cluster: string,
-  { trackClient }: NodeReport.NodeReport
+  { state, trackClient }: NodeReport.NodeReport
 ): Effect.fn.Return<
   ServerConnection.ServerContext,
   never,
@@ -240,6 +241,7 @@ const makeConnectionContext = Effect.fnUntraced(function* (
     cluster,
     server,
     trackClient,
+    refuseOld: yield* OldNodes.makeRefusal(self, state),
     quota: new ServerConnection.ConnectionQuota(yield* ConnectionsMax),
     announce: yield* Announcer.make(self.node, server.mayCall),
     onRaftFrame: (yield* LogMember).receive,
