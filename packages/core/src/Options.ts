@@ -10,8 +10,8 @@
  * })
  * ```
  *
- * A name that resembles an option is an error (OP1). Any other unknown name is a warning, since programs
- * spread their own configuration into options. `undefined` is the same as an absent name (OP2).
+ * An unknown name is an error, which suggests the option that it resembles (OP1). `undefined` is the same as an absent
+ * name (OP2).
  */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -37,17 +37,12 @@ export type Table<T> = {
 export type FlatTable<T> = { readonly [Name in keyof Required<T>]: true | Rule }
 
 export interface Settings {
-  /** Refuses every unknown name, as a write must. */
   readonly strict?: boolean
-  /**
-   * Names that users try, each with the option that they mean, or with a sentence of advice. If that option
-   * is set too, as in `{ ...config, data: config.dataDir }`, the synonym is only unknown.
-   */
+  /** Names that users try, each with the option that they mean, or with a sentence of advice. */
   readonly synonyms?: Readonly<Record<string, string>>
   /**
    * The names of another argument of the same function, and where that is: "the second argument". One of them
-   * is refused here, unless that argument has it too, as when a program passes one object for both. With
-   * `strict`, the two values must be equal.
+   * is refused here, unless that argument has the same value, as when a program passes one object for both.
    */
   readonly sibling?: { readonly table: object; readonly position: string }
   /** What the messages call a name. Default "option". */
@@ -65,7 +60,7 @@ const warningsMax = 64
 
 /**
  * Makes the check for the options of `place`, which names the function as a user writes it. The check throws
- * a `TypeError`, and warns once about each name.
+ * a `TypeError`.
  */
 export const checker = <T>(place: string, table: Table<T>, settings?: Settings) => {
   const findIssue = issueFinder(place, table, settings)
@@ -82,31 +77,22 @@ export const issueFinder = <T>(
   table: Table<T>,
   settings: Settings = {}
 ): FindIssue => {
-  const { noun = "option", sibling, strict = false } = settings
+  const { noun = "option", sibling } = settings
   const finders = new Map(
     Object.entries(table as AnyTable).map(([name, entry]) => [
       name,
-      finderOf(`the ${noun} ${name} of ${place}`, entry, strict)
+      finderOf(`the ${noun} ${name} of ${place}`, entry)
     ])
   )
   const listed = `it has ${[...finders.keys()].join(", ") || "none"}`
   const warnOnce = makeWarnOnce()
-  /** Unknown names that are never refused. Searching for advice on each call would be slow. */
-  const harmless = new Set<string>()
 
   const findNameIssue = (name: string, options: Values, other: unknown) => {
-    if (sibling !== undefined && Object.hasOwn(sibling.table, name)) {
-      const effective = (other as Values | undefined)?.[name]
-      return effective === undefined || (strict && !Equal.equals(effective, options[name]))
-        ? `${place} has no ${noun} "${name}" here; it belongs in ${sibling.position}`
-        : undefined
-    }
-    const unknown = `${place} has no ${noun} "${name}"`
-    const advice = adviceFor(name, options, table as AnyTable, settings)
-    if (advice !== undefined || strict) return `${unknown}; ${advice ?? listed}`
-    if (harmless.size < warningsMax && !adviceFor(name, {}, table as AnyTable, settings))
-      harmless.add(name)
-    return warnOnce(`${unknown}, and ignores it; ${listed}`)
+    if (sibling !== undefined && Object.hasOwn(sibling.table, name))
+      return Equal.equals((other as Values | undefined)?.[name], options[name])
+        ? undefined
+        : `${place} has no ${noun} "${name}" here; it belongs in ${sibling.position}`
+    return `${place} has no ${noun} "${name}"; ${adviceFor(name, table as AnyTable, settings) ?? listed}`
   }
 
   return (options, other) => {
@@ -123,7 +109,6 @@ export const issueFinder = <T>(
       const value = (options as Values)[name]
       if (value === undefined) continue
       const findIssue = finders.get(name)
-      if (findIssue === undefined && harmless.has(name)) continue
       const issue = findIssue ? findIssue(value) : findNameIssue(name, options as Values, other)
       if (issue !== undefined) return issue
     }
@@ -132,21 +117,19 @@ export const issueFinder = <T>(
 }
 
 /** What the user probably meant by an unknown name. */
-const adviceFor = (name: string, options: Values, table: AnyTable, { synonyms = {} }: Settings) => {
+const adviceFor = (name: string, table: AnyTable, { synonyms = {} }: Settings) => {
   const names = Object.keys(table)
   const synonym = synonyms[similarName(name, Object.keys(synonyms), { typos: false }) ?? ""]
   if (synonym !== undefined && !names.includes(synonym)) return synonym
-  const meant = similarName(name, names) ?? (options[synonym ?? ""] === undefined && synonym)
+  const meant = similarName(name, names) ?? synonym
   if (meant) return `did you mean "${meant}"?`
   const parent = names.find(
     (each) => typeof table[each] === "object" && Object.hasOwn(table[each], name)
   )
-  return parent !== undefined && options[parent] === undefined
-    ? `did you mean "${parent}: { ${name} }"?`
-    : undefined
+  return parent && `did you mean "${parent}: { ${name} }"?`
 }
 
-const finderOf = (option: string, entry: AnyTable[string], strict: boolean): FindIssue => {
+const finderOf = (option: string, entry: AnyTable[string]): FindIssue => {
   if (entry === true) return () => undefined
   const invalid = (value: unknown, valid: string) =>
     `${option} must be ${valid}, and not ${show(value)}`
@@ -156,7 +139,7 @@ const finderOf = (option: string, entry: AnyTable[string], strict: boolean): Fin
       const verdict = value === null || entry(value)
       return verdict === true ? undefined : invalid(value, verdict)
     }
-  const findNested = issueFinder<Values>(option, entry as Table<Values>, { strict })
+  const findNested = issueFinder<Values>(option, entry as Table<Values>)
   return (value) =>
     typeof value === "object" && !ArrayBuffer.isView(value)
       ? findNested(value)
@@ -217,21 +200,12 @@ export const oneOf = (...values: ReadonlyArray<string>): Rule => {
   return (value) => values.includes(value as string) || valid
 }
 
-const keyNames = ["key", "cloudKey", "clientKey", "keyFile"]
+const keyAdvice = "set DISTRI_KEY, or provide DistriNode.layerKey(key) in place of DistriNode.layer"
 
-/**
- * A program that passes its key as an option would run without one. If its transport has a key, the name is
- * only unknown: the program may spread the configuration from which it gave the key to `layerKey`.
- */
-export const checkKey = (
-  place: string,
-  options: object | undefined,
-  transport: { readonly isProven?: boolean }
-): void => {
-  if (transport.isProven === true) return
-  for (const [name, value] of Object.entries(options ?? {}))
-    if (value && similarName(name, keyNames, { typos: false }))
-      throw new TypeError(
-        `${place} has no option "${name}"; set DISTRI_KEY, or provide DistriNode.layerKey(key) in place of DistriNode.layer`
-      )
+/** The synonyms for a node or client, whose key belongs to the transport. */
+export const keySynonyms = {
+  key: keyAdvice,
+  cloudKey: keyAdvice,
+  clientKey: keyAdvice,
+  keyFile: keyAdvice
 }

@@ -1,8 +1,6 @@
 import { assert, it } from "@effect/vitest"
 import * as DateTime from "effect/DateTime"
 import * as Duration from "effect/Duration"
-import * as Effect from "effect/Effect"
-import * as Logger from "effect/Logger"
 import * as Options from "../src/Options.ts"
 
 interface Sample {
@@ -27,7 +25,7 @@ const table: Options.Table<Sample> = {
   limits: { queueMax: Options.positive }
 }
 const synonyms = { dataDir: "data", key: "provide a key layer" }
-const makeCheck = (strict = false) => Options.checker("Sample.make", table, { synonyms, strict })
+const makeCheck = () => Options.checker("Sample.make", table, { synonyms })
 
 // @ts-expect-error A table must list every option.
 Options.checker<Sample>("Sample.make", { name: true })
@@ -62,29 +60,14 @@ it("[OP1] takes a duration in each of its forms", () => {
   for (const timeout of forms) makeCheck()({ timeout })
 })
 
-it("[OP1] refuses any unknown name in a write", () => {
-  assert.throws(() => makeCheck(true)({ colour: 1 }), `no option "colour"; it has name, data`)
+it("[OP1] refuses any unknown name, also beside the option that it stands for", () => {
+  assert.throws(() => makeCheck()({ colour: 1 }), `no option "colour"; it has name, data`)
+  assert.throws(() => makeCheck()({ limits: { colour: 1 } }), `no option "colour"; it has queueMax`)
+  assert.throws(() => makeCheck()({ dataDir: "a", data: "b" }), `did you mean "data"?`)
 })
 
-it.effect("[OP1] warns once about any other name, with the logger of the fiber", () =>
-  Effect.gen(function* () {
-    const lines: Array<string> = []
-    const logger = Logger.make(({ logLevel, message }) => lines.push(`${logLevel} ${message}`))
-    const check = makeCheck()
-    const config = { game: 1, databaseUrl: "a", dataDir: "a", data: "a" }
-    yield* Effect.sync(() => [config, config].forEach(check)).pipe(
-      Effect.provide(Logger.layer([logger]))
-    )
-    assert.deepStrictEqual(
-      lines.map((line) => line.split(",")[0]),
-      ["game", "databaseUrl", "dataDir"].map((name) => `Warn Sample.make has no option "${name}"`)
-    )
-    assert.throws(() => check({ dataDir: "a" }), `did you mean "data"?`)
-  })
-)
-
 it("[OP2] takes undefined for the default", () => {
-  makeCheck(true)({ always: undefined, colour: undefined, limits: { queueMax: undefined } })
+  makeCheck()({ always: undefined, colour: undefined, limits: { queueMax: undefined } })
   assert.deepStrictEqual(Options.withDefaults({ a: 1, b: 2 }, { a: undefined, b: 0 }), {
     a: 1,
     b: 0

@@ -13,7 +13,7 @@ import * as CloudKeys from "./internal/cloudKeys.ts"
 import * as MajorCollections from "./internal/majorCollections.ts"
 import * as Shutdown from "./internal/shutdown.ts"
 import { Environment } from "./internal/machine.ts"
-import { warnOfMisspelt } from "./internal/misspeltVariables.ts"
+import { findMisspelt } from "./internal/misspeltVariables.ts"
 import { PlatformWithoutTransport, type Platform } from "./internal/platform.ts"
 import * as Rejections from "./internal/rejections.ts"
 import { readForClient, readForNode, readSecret, type Settings } from "./internal/settings.ts"
@@ -46,7 +46,10 @@ const withTransport = <E>(transport: Layer.Layer<Transport, E>): Layer.Layer<Pla
 export const layer: Layer.Layer<Platform> = withTransport(
   Layer.unwrap(
     Effect.gen(function* () {
-      yield* warnOfMisspelt("DISTRI_KEY")
+      // Without its key, a node would take every local program for an operator.
+      const misspelt = yield* findMisspelt("DISTRI_KEY")
+      if (misspelt !== undefined)
+        return yield* Effect.fail(new Error(`${misspelt} To run without a key, unset it`))
       const { DISTRI_KEY } = yield* Environment
       return DISTRI_KEY === undefined
         ? TcpTransport.layer

@@ -8,6 +8,7 @@ import { vi } from "vitest"
 import { newFolder } from "../../harness/newFolder.ts"
 import { Environment, LocalMachine } from "../src/internal/machine.ts"
 import { optionsIssue } from "../../core/src/cloud/internal/validation.ts"
+import * as DistriNode from "../src/DistriNode.ts"
 import * as Settings from "../src/internal/settings.ts"
 import { knowing } from "./names.ts"
 
@@ -192,6 +193,15 @@ it.effect("a variable that resembles one that is not set gets a warning", () =>
       "Distri does not read DISTRI_DATA_DIR; did you mean DISTRI_DATA?",
       "Distri does not read DISTRI_NODE; did you mean DISTRI_NODES?"
     ])
+  })
+)
+
+it.effect("[OP1] a program with a misspelt DISTRI_KEY does not start without a key", () =>
+  Effect.gen(function* () {
+    const build = Effect.scoped(Layer.build(Layer.fresh(DistriNode.layer)))
+    const error = yield* Effect.flip(Effect.sandbox(on({ DISTRI_KEY_FILE: "cloud.key" })(build)))
+    assert.include(String(error), "does not read DISTRI_KEY_FILE; did you mean DISTRI_KEY?")
+    yield* on({ DISTRI_NAME: "a" })(build)
   })
 )
 

@@ -5,7 +5,6 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Layer from "effect/Layer"
-import * as Logger from "effect/Logger"
 import * as Option from "effect/Option"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Schema from "effect/Schema"
@@ -20,8 +19,7 @@ import {
   db as dbOf,
   Mutation,
   Query,
-  Service,
-  Transport
+  Service
 } from "../../src/index.ts"
 import { defaultLimits, limitsFor } from "../../src/rpc/pure/AdmissionState.ts"
 import { json, type Needs, startNode, test } from "../functions/users.ts"
@@ -50,6 +48,8 @@ it.each<readonly [make: (name: string, options: any) => unknown, options: object
     { caller: "nodes" },
     `Wipe: Service.make has no option "caller"; did you mean "callers"?`
   ],
+  [Service.make, { public: false }, `has no option "public"; it has`],
+  [Query.make, { roles: ["admin"] }, `has no option "roles"; it has`],
   [Service.make, { middlewares: [] }, `"middleware"?`],
   [Service.make, { always: "no" }, "must be true or false"],
   [Service.make, { bodyBytesMax: "1mb" }, "must be a number"],
@@ -95,6 +95,7 @@ test("[OP1] a node and a client with a misspelt option do not start", function* 
   const cases: ReadonlyArray<readonly [object, string]> = [
     [{ databse: "nodes" }, `did you mean "database"?`],
     [{ dataDir: "data" }, `did you mean "data"?`],
+    [{ authorize: () => false }, `has no option "authorize"; it has listen`],
     [{ maxBytes: 1 }, "databaseLimits: { maxBytes }"],
     [{ databaseLimits: { documentsMax: 1 } }, `"maxDocuments"?`],
     [{ limits: { queueMax: "many" } }, "must be a number"],
@@ -105,23 +106,11 @@ test("[OP1] a node and a client with a misspelt option do not start", function* 
   assert.include(yield* messageOf(Layer.build(client)), `"cluster"?`)
 })
 
-test("[OP1] a node takes a program's larger configuration, and warns of what it ignores", function* () {
-  const lines: Array<string> = []
-  const logger = Logger.make(({ message }) => void lines.push(String(message)))
-  yield* Effect.provide(start({ smtpHost: "mail", port: 80 }), Logger.layer([logger]))
-  assert.deepStrictEqual(
-    lines.filter((line) => line.includes("ignores it")).map((line) => line.split('"')[1]),
-    ["smtpHost", "port"]
-  )
-})
-
-test("[OP1] a key among the options is refused only if the transport has none", function* () {
-  const config = { listen: "127.0.0.1:7401", seeds: ["127.0.0.1:7401"], keyFile: "cloud.key" }
-  const transport = yield* Transport
+test("[OP1] a key among the options is refused", function* () {
+  const config = { keyFile: "cloud.key", listen: "127.0.0.1:7401", seeds: ["127.0.0.1:7401"] }
   for (const layer of [Client.layer(config), CloudNode.layer(RpcGroup.make(), config)]) {
     const build = Effect.scoped(Layer.build<Needs, unknown, never>(layer))
     assert.include(yield* messageOf(build), "DistriNode.layerKey")
-    yield* Effect.provideService(build, Transport, { ...transport, isProven: true })
   }
 })
 
@@ -188,6 +177,8 @@ const mistakes = (db: any, items: any): ReadonlyArray<readonly [any, string]> =>
   [items.read({ where: inStock }), `"filter"?`],
   [items.read({ sort: { stock: 1 } }), "a list, as in"],
   [db.documents.read({ collection: "items", projection: ["stock"] }), "{ include: paths }"],
+  [items.read({ limit: 1 }, { limit: 2 }), "it belongs in the options"],
+  [items.read({ tenant: "a" }), `no field "tenant"`],
   [items.read({ limit: 1 }), "it belongs in the options"],
   [items.read({}, { sort: [] }), "it belongs in the query"],
   [items.explain({ fitler: inStock }), `"filter"?`],

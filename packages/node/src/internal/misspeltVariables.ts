@@ -1,4 +1,4 @@
-/** Warns of an environment variable that was probably meant to be one of Distri's. */
+/** Finds an environment variable that was probably meant to be one of Distri's. */
 import { similarName } from "@distri/core/similarName"
 import * as Effect from "effect/Effect"
 import { Environment } from "./machine.ts"
@@ -20,18 +20,24 @@ const spellings = {
   DISTRI_SECRET: ["SECRET", "JWT_SECRET"]
 }
 
-/** For those of `variables` that are not set. It is no error, because the program may read the other itself. */
+/** If `variable` is not set, and another resembles it, says so. */
+export const findMisspelt = Effect.fnUntraced(function* (variable: keyof typeof spellings) {
+  const environment = yield* Environment
+  if (environment[variable] !== undefined) return undefined
+  const misspelt = Object.keys(environment).find(
+    (name) =>
+      name.toUpperCase().startsWith(prefix) &&
+      similarName(name.slice(prefix.length), spellings[variable])
+  )
+  return misspelt && `Distri does not read ${misspelt}; did you mean ${variable}?`
+})
+
+/** It is no error, because the program may read the other variable itself. */
 export const warnOfMisspelt = Effect.fnUntraced(function* (
   ...variables: ReadonlyArray<keyof typeof spellings>
 ) {
-  const environment = yield* Environment
-  const given = Object.keys(environment).filter((name) => name.toUpperCase().startsWith(prefix))
   for (const variable of variables) {
-    if (environment[variable] !== undefined) continue
-    const misspelt = given.find((name) =>
-      similarName(name.slice(prefix.length), spellings[variable])
-    )
-    if (misspelt !== undefined)
-      yield* Effect.logWarning(`Distri does not read ${misspelt}; did you mean ${variable}?`)
+    const issue = yield* findMisspelt(variable)
+    if (issue !== undefined) yield* Effect.logWarning(issue)
   }
 })

@@ -12,7 +12,7 @@ export const checkLayerOptions = Options.checker<Parameters<typeof Client.layer>
     operator: Options.boolean,
     placement: true
   },
-  { synonyms: { nodes: "seeds", cloud: "cluster", clusterName: "cluster" } }
+  { synonyms: { ...Options.keySynonyms, nodes: "seeds", cloud: "cluster", clusterName: "cluster" } }
 )
 
 const calling: Options.Table<CallOptions> = {

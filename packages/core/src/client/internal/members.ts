@@ -10,7 +10,6 @@ import { Halt } from "../../Halt.ts"
 import { ConnectionPool } from "../../nodes/ConnectionPool.ts"
 import { NodeTable } from "../../nodes/NodeTable.ts"
 import { Placement } from "../../nodes/Placement.ts"
-import { checkKey } from "../../Options.ts"
 import { warnOfClientLayers } from "../../rpc/internal/rpcFeatures.ts"
 import * as Tracing from "../../rpc/Tracing.ts"
 import * as Address from "../../transport/Address.ts"
@@ -60,7 +59,7 @@ export const layer = <I, A>(
   }
   const poolLayer = Layer.unwrap(
     Effect.gen(function* () {
-      checkKey("Client.layer", options, yield* transportOf("a Client"))
+      yield* transportOf("a Client")
       checkLayerOptions(options)
       yield* warnOfClientLayers(yield* Effect.context<never>())
       return ConnectionPool.layer({

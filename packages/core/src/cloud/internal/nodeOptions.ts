@@ -52,6 +52,7 @@ export const findInNodeOptions = Options.issueFinder<CloudNodeOptions>(
   },
   {
     synonyms: {
+      ...Options.keySynonyms,
       address: "listen",
       port: "listen",
       nodes: "seeds",
