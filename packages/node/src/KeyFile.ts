@@ -102,14 +102,13 @@ export const read = Effect.fnUntraced(function* (
   if (text.includes("\n")) return yield* keyError(parsedInline.failure)
 
   const file = path.resolve(text)
-  const { bytes, mode } = yield* Effect.tryPromise({
-    try: async () => ({ bytes: await fs.readFile(text), mode: (await fs.stat(text)).mode }),
+  const [bytes, isPublic] = yield* Effect.tryPromise({
+    try: () => Promise.all([fs.readFile(file), isWorldReadable(file)]),
     catch: (cause) => keyError(describeReadError((cause as NodeJS.ErrnoException).code))
   })
-  // Windows has no POSIX permission bits.
-  if ((mode & 0o004) !== 0 && process.platform !== "win32")
-    yield* Effect.logWarning(
-      `every user of this machine can read the key file ${file}; change that with chmod 600`
+  if (isPublic)
+    return yield* keyError(
+      `every user of this machine can read the file ${file}; run "chmod o-r" on it, or give its contents instead of its path`
     )
   const parsed = Result.try({
     try: () => new TextDecoder("utf-8", { fatal: true }).decode(bytes),
@@ -120,6 +119,15 @@ export const read = Effect.fnUntraced(function* (
     (issue) => new KeyFileDamaged({ source: `${source}, the file ${file},`, issue })
   )
 })
+
+/** Whether others may read the file, and enter each folder above it. Windows has no such permission bits. */
+const isWorldReadable = async (file: string): Promise<boolean> => {
+  if (process.platform === "win32") return false
+  for (let at = await fs.realpath(file), bit = 0o004; ; at = path.dirname(at), bit = 0o001) {
+    if (((await fs.stat(at)).mode & bit) === 0) return false
+    if (at === path.dirname(at)) return true
+  }
+}
 
 /** Omits the path, because it may really be a mistyped key. */
 const describeReadError = (code: string | undefined): string => {

@@ -1,6 +1,5 @@
 import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
-import * as Logger from "effect/Logger"
 import * as crypto from "node:crypto"
 import * as fs from "node:fs"
 import * as path from "node:path"
@@ -82,17 +81,17 @@ it.effect("[SE7] the error for an invalid key explains the fix and does not quot
   })
 )
 
-it.effect("accepts a world-readable key file, with a warning", () =>
+it.effect("[SE26] refuses a key file that every user of the machine can read", () =>
   Effect.gen(function* () {
-    const lines: Array<string> = []
-    const logs = Logger.layer([Logger.make(({ message }) => void lines.push(String(message)))])
-    yield* Effect.provide(read(yield* written(one!)), logs)
-    assert.deepStrictEqual(lines, [])
     const open = yield* written(one!, 0o644)
-    yield* Effect.provide(read(open), logs)
-    assert.strictEqual(lines.length, 1)
-    assert.include(lines[0], `${open}; change that with chmod 600`)
-    assert.notInclude(lines[0], one!)
+    // Nobody else can enter its folder yet.
+    yield* read(open)
+    fs.chmodSync(path.dirname(open), 0o755)
+    const { message } = yield* Effect.flip(read(open))
+    assert.include(message, `${open}; run "chmod o-r"`)
+    assert.notInclude(message, one!)
+    fs.chmodSync(open, 0o640)
+    yield* read(open)
   })
 )
 
