@@ -15,7 +15,7 @@ services:
     environment:
       DISTRI_SELF: app:7400
       DISTRI_KEY: /run/secrets/cloud.key
-      DISTRI_ENGINE: postgres://distri:${POSTGRES_PASSWORD:?see DEPLOYING.md}@postgres/distri
+      DISTRI_ENGINE: postgres://distri:${POSTGRES_PASSWORD:?see DEPLOYING.md}@postgres/distri?sslmode=disable
       # A bucket survives this machine. For a trial, /storage uses the volume below.
       DISTRI_STORAGE: ${DISTRI_STORAGE:?name a bucket in .env; see DEPLOYING.md}
     secrets: [cloud.key]

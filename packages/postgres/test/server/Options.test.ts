@@ -3,8 +3,8 @@ import * as Effect from "effect/Effect"
 import * as Redacted from "effect/Redacted"
 import { inspect } from "node:util"
 import type { PostgresOptions } from "../../src/index.ts"
-import { type Config, resolve } from "../../src/internal/server/options.ts"
-import { type Settings, synchronous, warningsOf } from "../../src/internal/server/settings.ts"
+import { resolve } from "../../src/internal/server/options.ts"
+import { synchronous } from "../../src/internal/server/settings.ts"
 import { Notes } from "./support.ts"
 
 const url = "postgres://u:s3cret@db/shop"
@@ -37,7 +37,7 @@ it.each([
 })
 
 it.each([
-  ["", { isOptional: true, verifies: false }],
+  ["sslmode=prefer", { isOptional: true, verifies: false }],
   ["sslmode=require&channel_binding=prefer", { isOptional: false, verifies: false }],
   ["sslmode=require&sslrootcert=ca.pem", { verifies: true, comparesName: false }],
   ["sslrootcert=system", { isOptional: false, verifies: true, comparesName: true }]
@@ -109,15 +109,12 @@ it.each([
   }
 )
 
-it("[PG12] warns of a connection without TLS or verification, unless it stays on the machine", () => {
-  const settings = { synchronous_standby_names: "*", synchronous_commit: "on" } as Settings
-  const warnings = (config: Config, isEncrypted: boolean) =>
-    [...warningsOf(settings, { host: config.hosts[0]!, isEncrypted }, config)].join()
-  assert.include(warnings(read(url), false), "no TLS")
-  assert.include(warnings(read(`${url}?sslmode=require`), true), "not verified")
-  assert.isEmpty(warnings(read(`${url}?sslmode=verify-full`), true))
-  assert.include(warnings(read("postgres://db_1.example./"), false), "no TLS")
-  assert.include(warnings(read("postgres://[fe80::1%25eth0]/"), false), "no TLS")
+it("[PG10] demands a verified certificate by default, unless the server is on this machine", () => {
+  const verified = { isOptional: false, verifies: true, comparesName: true }
+  for (const host of ["db", "db_1.example.", "[fe80::1%25eth0]", "localhost,db"])
+    assert.deepInclude(read(`postgres://${host}/`).tls, verified)
+  assert.deepInclude(read(`${url}?ssl=true`).tls, verified)
   for (const host of ["localhost", "[::1]", "%2Frun"])
-    assert.isEmpty(warnings(read(`postgres://${host}/`), false))
+    assert.deepInclude(read(`postgres://${host}/`).tls, { isOptional: true })
+  assert.isUndefined(read(`${url}?sslmode=disable`).tls)
 })

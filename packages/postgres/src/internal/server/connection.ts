@@ -20,7 +20,6 @@ import { type Host, isUnixSocket } from "./url.ts"
 export interface Connection {
   readonly driver: PgConnection.PgConnection
   readonly host: Host
-  readonly isEncrypted: boolean
   /** Destroying it ends the connection at once. */
   readonly socket: Net.Socket
 }
@@ -52,7 +51,6 @@ const dial = (login: Config["login"], host: Host, ssl: ConnectionOptions | false
       onSuccess: (driver): Connection => ({
         driver,
         host,
-        isEncrypted: ssl !== false,
         socket: socket!
       })
     })

@@ -58,7 +58,7 @@ export const make = (config: Config) => {
       if (other.settings.started !== settings.started) other.socket.destroy()
     open.add(checked)
     socket.once("close", () => open.delete(checked))
-    for (const warning of Settings.warningsOf(settings, connection, config))
+    for (const warning of Settings.warningsOf(settings))
       if (warned.size < warned.add(warning).size) yield* Effect.logWarning(`${title()}: ${warning}`)
     return checked
   })

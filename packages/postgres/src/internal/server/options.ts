@@ -1,6 +1,7 @@
 /** Checks the options, and joins them with the parameters of the URL. */
 import { millisOf } from "@distri/core/millisOf"
 import * as Options from "@distri/core/Options"
+import * as Address from "@distri/core/transport/Address"
 import { isName } from "@distri/store/value/Text"
 import * as Effect from "effect/Effect"
 import * as Predicate from "effect/Predicate"
@@ -98,7 +99,13 @@ const either = <A>(name: string, option: A | undefined, parameter: A | undefined
     ? Effect.succeed(option ?? parameter)
     : refuse(`the option ${name} contradicts the url; remove one of the two`)
 
-/** As in libpq, an authority makes every mode verify the certificate, and only `verify-full` compares the name. */
+const isLocal = (host: Url.Host) =>
+  Url.isUnixSocket(host) || Address.isLoopback(Url.addressOf(host) as Address.Address)
+
+/**
+ * As in libpq, an authority makes every mode verify the certificate, and only `verify-full` compares the name. But
+ * libpq's default, `prefer`, lets the network read and change documents, so it applies only on this machine (PG10).
+ */
 const tlsOf = Effect.fnUntraced(function* (
   { tls }: PostgresOptions,
   { ssl, sslcert, sslkey, sslmode, sslrootcert }: Url.Parameters,
@@ -106,7 +113,8 @@ const tlsOf = Effect.fnUntraced(function* (
 ) {
   const isSystem = sslrootcert === "system"
   const files = { ca: isSystem ? undefined : sslrootcert, cert: sslcert, key: sslkey }
-  const mode = sslmode ?? (tls || isSystem ? "verify-full" : ssl ? "require" : "prefer")
+  const isVerified = tls || isSystem || !hosts.every(isLocal)
+  const mode = sslmode ?? (isVerified ? "verify-full" : ssl ? "require" : "prefer")
   const has = (part: keyof typeof files) => Boolean(tls?.[part] ?? files[part])
   if (tls && (mode === "disable" || hosts.every(Url.isUnixSocket)))
     return yield* refuse(

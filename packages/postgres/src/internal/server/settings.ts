@@ -1,10 +1,8 @@
 /** Reads the settings and the standbys of a server, and says which are refused and which deserve a warning. */
-import * as Address from "@distri/core/transport/Address"
 import * as Effect from "effect/Effect"
 import { type Connection, queryJson } from "./connection.ts"
 import { refused } from "./failure.ts"
 import type { Config } from "./options.ts"
-import { addressOf, isUnixSocket } from "./url.ts"
 
 const names = [
   "server_version",
@@ -68,18 +66,9 @@ export const synchronous = (
   return { needed, includes }
 }
 
-export function* warningsOf(
-  settings: Settings,
-  { host, isEncrypted }: Pick<Connection, "host" | "isEncrypted">,
-  { tls }: Config
-) {
+export function* warningsOf(settings: Settings) {
   if (synchronous(settings).needed === 0)
     yield "commits wait for no standby, so a failover can lose acknowledged writes; set synchronous_standby_names, with synchronous_commit = on, unless the storage is replicated"
   if (settings.autovacuum === "off")
     yield "autovacuum is off, so the tables grow and get slower with each write; turn it on"
-  if (isUnixSocket(host) || Address.isLoopback(addressOf(host) as Address.Address)) return
-  if (!isEncrypted)
-    yield "the connection has no TLS, so the network can read and change documents; turn ssl on at the server, and set sslmode=verify-full"
-  else if (!tls!.verifies)
-    yield "its certificate is not verified, so another machine could pose as the server; set sslmode=verify-full"
 }
