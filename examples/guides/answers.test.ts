@@ -61,9 +61,7 @@ it.live("an answer resumes, stops, fails, and ends at the quota", () =>
   }).pipe(
     Me.as({ id: "ada" }),
     // The test is the operator too.
-    Effect.provide(
-      TestCloud.layer((options) => app.node({ ...options, database: () => undefined }))
-    ),
+    Effect.provide(TestCloud.layer((options) => app.node({ ...options, database: () => true }))),
     Effect.provideService(FetchHttpClient.Fetch, model)
   )
 )

@@ -10,5 +10,5 @@ export class Restock extends Service.make("Restock", {
 export class Bill extends Service.make("Bill", {
   payload: Schema.String,
   callers: (caller) =>
-    caller._tag === "Client" && caller.name === "shop" ? undefined : "it is for the shop"
+    caller._tag === "Client" && caller.name === "shop" ? true : "it is for the shop"
 }) {}

@@ -22,7 +22,8 @@ export class Albums extends Collection.make("albums", {
     notes: optionalKey(Array(String)),
     until: optionalKey(Schema.Date)
   }),
-  expires: "until"
+  expires: "until",
+  open: true
 }) {}
 
 const error = DocumentNotFound.annotate({ httpApiStatus: 404 })

@@ -19,6 +19,7 @@ import { ClusterDistri } from "@distri/cluster"
 import { layerAllWorkers, layerNoRunner } from "@distri/cluster/WholeProgram"
 import { Client } from "@distri/core/client/Client"
 import { CloudNode, type CloudNodeOptions } from "@distri/core/cloud/CloudNode"
+import * as NodePart from "@distri/core/cloud/NodePart"
 import { tellSimulator } from "@distri/core/cloud/Simulator"
 import { withDefaults } from "@distri/core/Options"
 import { Load } from "@distri/core/rpc/Load"
@@ -65,7 +66,7 @@ export interface App<A = never> {
 type ClientOrNode = Layer.Services<ReturnType<typeof Gateway.layer<never>>>
 
 /**
- * Makes an application. It is closed: clients reach only its `api`, and each collection needs rules or `open`.
+ * Makes an application. It denies by default: clients reach only its `api`, and each collection needs rules or `open`.
  * Throws a `TypeError` for options that cannot work.
  *
  * @category constructors
@@ -114,6 +115,14 @@ const keepFinished = "7 days"
 /** Long enough to see a deploy go wrong, and to roll it back. */
 const migrateAfter = "10 minutes"
 
+/** Its gateway may have users that its services do not name. */
+const denying = NodePart.layer("app", {
+  services: [],
+  collections: [],
+  hasUsers: true,
+  handlers: Layer.empty
+})
+
 const nodeLayer = (
   given: Options,
   parts: Parts,
@@ -126,14 +135,13 @@ const nodeLayer = (
     ...node,
     migrateAfter: node?.migrateAfter ?? migrateAfter,
     cluster: name,
-    closed: true,
     collections: parts.collections
   }
   // The spread keeps the symbols of `DistriNode.settings`.
   const options = { ...settings, ...withDefaults(own as CloudNodeOptions<unknown>, settings) }
   const hasRunner = work === undefined ? parts.workers.size > 0 : work !== false
   const base = CloudNode.layer(RpcGroup.make(...parts.served), options).pipe(
-    Layer.provide([accounts?.layer ?? Layer.empty, checkedHandlers(parts, caller)]),
+    Layer.provide([denying, accounts?.layer ?? Layer.empty, checkedHandlers(parts, caller)]),
     Layer.provideMerge([parts.provide, forGateway, hasRunner ? Layer.empty : layerNoRunner])
   )
   const workers = checkedWorkers(parts, caller)

@@ -182,10 +182,10 @@ describe("an App", () => {
     }).pipe(Effect.provide(TestCloud.layer(made)))
   })
 
-  it.live("[AP2] is closed", () =>
+  it.live("[AP2] denies by default", () =>
     Effect.gen(function* () {
       const error = yield* refusalOf({ api: [], handlers: [], collections: [Undecided] })
-      assert.match(error.message, /closed, and undecided has no rules/)
+      assert.match(error.message, /denies by default, and undecided has no rules/)
     })
   )
 
@@ -270,7 +270,6 @@ it.live.each([
   [{ api: { Count, Send, Api: RpcGroup.make(Count) } }, "has an RpcGroup without Send"],
   [{ jobs: [mailer] }, `did you mean "workers"?`],
   [{ handlers: undefined }, "needs api and handlers"],
-  [{ node: { closed: false } }, "an App is always closed"],
   [{ gateway: { services: [] } }, "write the option api"],
   [{ page: "page", gateway: { files: "public" } }, "either page or gateway.files"]
 ] as const)("[AP3] a slip is an error of two lines, at the call: %#", ([slip, expected]) =>

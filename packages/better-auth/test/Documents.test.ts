@@ -254,7 +254,8 @@ test("[RF3] an organisation goes with the program's documents that refer to it",
   const auth = BetterAuth.make(Me, { emailAndPassword, plugins: [organization()] })
   class Notes extends Collection.make("notes", {
     document: Schema.Struct({ _id: Schema.String, organizationId: Schema.String }),
-    references: { organizationId: { to: auth.collections.organization, onDelete: "cascade" } }
+    references: { organizationId: { to: auth.collections.organization, onDelete: "cascade" } },
+    open: true
   }) {}
   const node = yield* start(auth, { collections: [Notes] })
   const { login } = yield* node.signUp("ada")

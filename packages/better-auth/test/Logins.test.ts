@@ -35,7 +35,9 @@ long(test)("[AC24] a cookie or a signed token is the user, until the logout", fu
 long(test)(
   "[AC24] an API key is its user, within its limit, and never beyond its permissions",
   function* () {
-    const auth = BetterAuth.make(Me, { plugins: [apiKey({ rateLimit: { maxRequests: 2 } })] })
+    const auth = BetterAuth.make(Me, {
+      plugins: [apiKey({ enableSessionForAPIKeys: true, rateLimit: { maxRequests: 2 } })]
+    })
     const { onNode, who } = yield* start(auth)
     const { id: userId } = yield* onNode(auth.addUser({ name: "ada" }))
     const create = (body: object) => onNode(auth.use(({ api }) => api.createApiKey({ body })))
@@ -58,7 +60,7 @@ long(live)("[AC24] only a key whose configuration says so is a login", function*
     { configId: "public" }
   ])
   const auth = BetterAuth.make(Me, { plugins: [keys] })
-  const { auth: post, onNode, who } = yield* start(auth, { closed: true })
+  const { auth: post, onNode, who } = yield* start(auth)
   const { id: userId } = yield* onNode(auth.addUser({ name: "ada" }))
   const create = (body: object) =>
     Effect.map(
@@ -72,37 +74,25 @@ long(live)("[AC24] only a key whose configuration says so is a login", function*
   assert.deepEqual(yield* Effect.forEach(all, who), [ada, ada, 429, 401, 401, 403])
 })
 
-for (const [closed, expected] of [
-  [false, ada],
-  [true, 401]
-] as const)
-  test(`[AC24] if no configuration says so, a key gets ${expected} with closed: ${closed}`, function* () {
-    const auth = BetterAuth.make(Me, { plugins: [apiKey()] })
-    const { logs, onNode, who } = yield* start(auth, { closed })
-    const { id: userId } = yield* onNode(auth.addUser({ name: "ada" }))
-    const { key } = yield* onNode(auth.use(({ api }) => api.createApiKey({ body: { userId } })))
-    assert.deepEqual([yield* who(bearer(key)), yield* who(bearer(key))], [expected, expected])
-    assert.lengthOf(
-      logs.filter((line) => line.includes("enableSessionForAPIKeys")),
-      1
-    )
-  })
+test("[AC24] a key is no login unless a configuration says so", function* () {
+  const auth = BetterAuth.make(Me, { plugins: [apiKey()] })
+  const { logs, onNode, who } = yield* start(auth)
+  const { id: userId } = yield* onNode(auth.addUser({ name: "ada" }))
+  const { key } = yield* onNode(auth.use(({ api }) => api.createApiKey({ body: { userId } })))
+  assert.equal(yield* who(bearer(key)), 401)
+  assert.include(logs.join(), "enableSessionForAPIKeys: true")
+})
 
-long(live)("[AC12] on closed nodes, the metrics are for the token and no login", function* () {
+long(live)("[AC12] with users, the metrics are for the token and no login", function* () {
   const metricsToken = "0123456789abcdef"
-  for (const [closed, ofLogin] of [
-    [false, 200],
-    [true, 401]
-  ] as const) {
-    const auth = BetterAuth.make(Me, { emailAndPassword })
-    const { signUp, url } = yield* start(auth, { closed }, { metricsToken })
-    const { login } = yield* signUp("ada")
-    const statusOf = (headers: Record<string, string>) =>
-      Effect.promise(async () => (await fetch(`${url}/metrics`, { headers })).status)
-    const all = [bearer(metricsToken), bearer(`${metricsToken}0`), {}, login]
-    assert.deepEqual(yield* Effect.forEach(all, statusOf), [200, 401, 401, ofLogin])
-    assert.equal((yield* Effect.promise(() => fetch(`${url}/health/writes`))).status, 200)
-  }
+  const auth = BetterAuth.make(Me, { emailAndPassword })
+  const { signUp, url } = yield* start(auth, {}, { metricsToken })
+  const { login } = yield* signUp("ada")
+  const statusOf = (headers: Record<string, string>) =>
+    Effect.promise(async () => (await fetch(`${url}/metrics`, { headers })).status)
+  const all = [bearer(metricsToken), bearer(`${metricsToken}0`), {}, login]
+  assert.deepEqual(yield* Effect.forEach(all, statusOf), [200, 401, 401, 401])
+  assert.equal((yield* Effect.promise(() => fetch(`${url}/health/writes`))).status, 200)
 })
 
 for (const [rateLimit, warnings] of [
@@ -125,7 +115,9 @@ for (const [rateLimit, warnings] of [
   })
 
 live("[AC24] the limit of an API key counts each call on a WebSocket", function* () {
-  const auth = BetterAuth.make(Me, { plugins: [apiKey({ rateLimit: { maxRequests: 3 } })] })
+  const auth = BetterAuth.make(Me, {
+    plugins: [apiKey({ enableSessionForAPIKeys: true, rateLimit: { maxRequests: 3 } })]
+  })
   const { onNode, url } = yield* start(auth)
   const { id: userId } = yield* onNode(auth.addUser({ name: "ada" }))
   const { key } = yield* onNode(auth.use(({ api }) => api.createApiKey({ body: { userId } })))
@@ -151,7 +143,9 @@ test("[AC24] calls renew the session of a token", function* () {
 })
 
 test("[AC25] a key works again after a ban, and goes with its user", function* () {
-  const auth = BetterAuth.make(Me, { plugins: [apiKey(), admin()] })
+  const auth = BetterAuth.make(Me, {
+    plugins: [apiKey({ enableSessionForAPIKeys: true }), admin()]
+  })
   const { documents, onNode, who } = yield* start(auth)
   const ban = { banned: true, banExpires: new Date(Date.now() + 2000) }
   const { id: userId } = yield* onNode(auth.addUser({ name: "ada", ...ban }))
@@ -179,7 +173,7 @@ test("[AC25] a session ends with its user, however that is deleted", function* (
 
 test("[AC21] a user who is older than a field has its default, also in a condition", function* () {
   const auth = BetterAuth.make(Me, { plugins: [admin()] })
-  const { client, documents, onNode } = yield* start(auth, { database: "clients" })
+  const { client, documents, onNode } = yield* start(auth, { database: () => true })
   const { id } = yield* onNode(auth.addUser({ name: "ada" }))
   yield* documents.execute({
     _tag: "UpdateDocument",
@@ -252,14 +246,16 @@ it("[AC24] only a key that may vouch for the user may pass requests on", () => {
       { _tag: "Anonymous" }
     ]
     assert.deepEqual(
-      all.map((caller) => callers(caller) === undefined),
+      all.map((caller) => callers(caller) === true),
       [true, true, false, false]
     )
   }
 })
 
 long(test)("[AC25] a live query ends with its session, its key or its user", function* () {
-  const auth = BetterAuth.make(Me, { plugins: [apiKey(), admin()] })
+  const auth = BetterAuth.make(Me, {
+    plugins: [apiKey({ enableSessionForAPIKeys: true }), admin()]
+  })
   const { client, onNode } = yield* start(auth)
   const past = { expiresAt: new Date(0) }
   const endings = [
@@ -317,7 +313,10 @@ it.each<[object, RegExp, Schema.Struct.Fields?]>([
 
 test("[AC26] refuses a gateway or node at which accounts cannot work", function* () {
   const auth = BetterAuth.make(Me, { emailAndPassword, mail: () => {} })
-  const { onNode, signUp } = yield* start({ ...auth, layer: Me.toLayer(() => Effect.void) })
+  const { onNode, signUp } = yield* start({
+    ...auth,
+    layer: Me.toLayer(() => Effect.succeed(true))
+  })
   assert.match((yield* signUp("ada")).json.detail, /provide auth.layer/)
   for (const [options, message] of [
     [{ hosts: ["app.example.com"] }, /HTTPS; set BETTER_AUTH_URL/],

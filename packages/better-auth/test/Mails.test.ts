@@ -1,4 +1,4 @@
-import { Client, Database } from "@distri/core"
+import { asSystem, Client, Database } from "@distri/core"
 import { DistriNode } from "@distri/node"
 import { assert } from "@effect/vitest"
 import { emailOTP } from "better-auth/plugins/email-otp"
@@ -12,7 +12,7 @@ const strict = { emailAndPassword: { ...emailAndPassword, requireEmailVerificati
 const email = "ada@example.com"
 
 const stored = (collection: string) =>
-  Database.use(({ documents }) => documents.read({ collection })).pipe(
+  Database.use(({ documents }) => asSystem(documents.read({ collection }))).pipe(
     Effect.map(({ found }) => JSON.stringify(found))
   )
 const waitingMails = stored("distri-auth-mails")

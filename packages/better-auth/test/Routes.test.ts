@@ -8,7 +8,7 @@ import { bearer, emailAndPassword, Me, start, test } from "./program.ts"
 
 const ada = "ada@example.com"
 
-test("[AC24] on a closed node no key manages its account, in whichever header it comes", function* () {
+test("[AC24] no key manages its account, in whichever header it comes", function* () {
   const enabled = { enableSessionForAPIKeys: true, rateLimit: { enabled: false } }
   const keys = apiKey([
     { ...enabled, configId: "default", apiKeyHeaders: "X-Token" },
@@ -20,7 +20,7 @@ test("[AC24] on a closed node no key manages its account, in whichever header it
   ])
   const replaced = customSession(() => assert.fail("a key needs no session"))
   const auth = BetterAuth.make(Me, { emailAndPassword, plugins: [keys, replaced] })
-  const { auth: post, onNode, signUp, who } = yield* start(auth, { closed: true })
+  const { auth: post, onNode, signUp, who } = yield* start(auth)
   const { headers, json } = yield* signUp("ada")
   const create = (configId: string) =>
     onNode(auth.use(({ api }) => api.createApiKey({ body: { configId, userId: json.user.id } })))

@@ -1,5 +1,5 @@
 import { apiKey } from "@better-auth/api-key"
-import { Client, CloudNode, db, Mutation, Query } from "@distri/core"
+import { asSystem, Client, CloudNode, db, Mutation, Query } from "@distri/core"
 import { Gateway } from "@distri/gateway"
 import { Sim } from "@distri/simulation"
 import { assert, it } from "@effect/vitest"
@@ -13,7 +13,7 @@ import { app, bearer, emailAndPassword, Me, runOnce, visitorOf, Who } from "./pr
 
 const auth = BetterAuth.make(Me, {
   emailAndPassword,
-  plugins: [organization(), apiKey()],
+  plugins: [organization(), apiKey({ enableSessionForAPIKeys: true })],
   // So that most crashes come between the user and its password.
   databaseHooks: { account: { create: { before: () => setTimeout(500) } } }
 })
@@ -64,11 +64,15 @@ long(it.effect)(
     const seen = new Set<string>()
     const Mine = Query.make("Mine", { user: Me, success: Schema.String })
     const mine = Mine.toLayer(function* () {
-      const [member] = yield* db(auth.collections.member).find({
-        filter: { userId: (yield* Me).id }
-      })
+      const [member] = yield* asSystem(
+        db(auth.collections.member).find({
+          filter: { userId: (yield* Me).id }
+        })
+      )
       const { slug } = member
-        ? yield* Effect.orDie(db(auth.collections.organization).getOrFail(member.organizationId))
+        ? yield* Effect.orDie(
+            asSystem(db(auth.collections.organization).getOrFail(member.organizationId))
+          )
         : { slug: "none" }
       seen.add(slug)
       return slug
@@ -85,9 +89,9 @@ it.effect("[AC30] a user of a check joins no organization that the program has d
   const Close = Mutation.make("Close", { user: Me })
   const close = Close.toLayer(function* () {
     const filter = { userId: (yield* Me).id }
-    for (const organizationId of yield* db(member).distinct("organizationId", filter)) {
-      yield* db(member).deleteAll({ organizationId })
-      yield* db(organizations).delete(organizationId)
+    for (const organizationId of yield* asSystem(db(member).distinct("organizationId", filter))) {
+      yield* asSystem(db(member).deleteAll({ organizationId }))
+      yield* asSystem(db(organizations).delete(organizationId))
     }
   })
   const closing = { call: "Close", user: { $user: "ada" } }

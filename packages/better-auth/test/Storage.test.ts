@@ -1,5 +1,5 @@
 import { apiKey } from "@better-auth/api-key"
-import { Client, Collection, db, Mutation, Query } from "@distri/core"
+import { asSystem, Client, Collection, db, Mutation, Query } from "@distri/core"
 import { TestCloud } from "@distri/simulation"
 import { assert } from "@effect/vitest"
 import { organization } from "better-auth/plugins/organization"
@@ -34,7 +34,7 @@ live(
     const handlers = Layer.mergeAll(
       Names.toLayer(function* () {
         const users = yield* db(Users).find({ sort: [["name", 1]] })
-        return `${users.map(({ name }) => name)} in ${(yield* db(Members).find()).map(({ role }) => role)}`
+        return `${users.map(({ name }) => name)} in ${(yield* asSystem(db(Members).find())).map(({ role }) => role)}`
       }),
       Join.toLayer(function* () {
         const member = {
@@ -43,7 +43,7 @@ live(
           role: "owner",
           createdAt: new Date(0)
         }
-        yield* Effect.orDie(db(Members).add(member))
+        yield* Effect.orDie(asSystem(db(Members).add(member)))
       }),
       Users.rules(Me, { read: () => Effect.succeed({ age: 36 }) })
     )

@@ -10,6 +10,7 @@ import {
   type Transport,
   User
 } from "@distri/core"
+import { rawOf } from "@distri/core/database/node/RawDatabase"
 import { Gateway, type GatewayOptions } from "@distri/gateway"
 import type { Accounts } from "@distri/gateway/Accounts"
 import { DistriNode } from "@distri/node"
@@ -111,7 +112,7 @@ export const start = Effect.fnUntraced(function* (
     url: Context.get(context, Gateway).url,
     address: Context.get(context, CloudNode).address,
     client: Context.get(context, Client),
-    documents: Context.get(context, Database).documents,
+    documents: rawOf(Context.get(context, Database)).documents,
     onNode: Effect.provideContext(context)
   }
 })

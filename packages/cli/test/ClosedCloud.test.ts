@@ -19,7 +19,7 @@ const withKey = (DISTRI_KEY: string | undefined) =>
   Effect.provideService(Environment, { DISTRI_KEY, DISTRI_SECRET: "s".repeat(32) })
 
 const useAll = Effect.fnUntraced(function* () {
-  const node = yield* startNode({ closed: true, collections: [Notes] })
+  const node = yield* startNode({ collections: [Notes], database: "nodes" })
   const backup = join(yield* newFolder, "backup")
   yield* node.succeed(`db add notes {"_id":"a"}`)
   assert.match(yield* node.text("db ls"), /notes +1/)

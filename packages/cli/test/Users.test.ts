@@ -6,7 +6,10 @@ import { RpcGroup } from "effect/rpc"
 import { commands } from "./inProcess.ts"
 
 class Me extends User.make("Me", Schema.Struct({ id: Schema.String, role: Schema.String })) {}
-class Marks extends Collection.make("marks", { document: Schema.Struct({ _id: Schema.String }) }) {}
+class Marks extends Collection.make("marks", {
+  document: Schema.Struct({ _id: Schema.String }),
+  open: true
+}) {}
 class Mark extends Mutation.make("Mark", { success: Schema.String, user: Me }) {}
 class Unmarked extends Query.make("Unmarked", {
   payload: Schema.String,

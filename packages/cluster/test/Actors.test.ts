@@ -1,4 +1,4 @@
-/** Background work that acts for a user, or for nobody. `distri/test/gate` has every door of a closed node. */
+/** Background work that acts for a user, or for nobody. `distri/test/gate` has every door of a node with users. */
 import { Client, CloudNode, Collection, db, Mutation, Query, Topic, User } from "@distri/core"
 import { assert } from "@effect/vitest"
 import { Effect, Layer, Logger, Schema } from "effect"
@@ -31,24 +31,19 @@ const handlers = Layer.mergeAll(
 )
 
 const begin = Effect.fnUntraced(function* (workers: Layer.Layer<never, never, any>) {
-  const logs: Array<string> = []
   const node = yield* workers.pipe(
     Layer.provideMerge(ClusterDistri.layer({ keepFinished: "1 day" })),
     Layer.provideMerge(
       CloudNode.layer(RpcGroup.make(Begin), { listen: "127.0.0.1:7400", collections: [Notes] })
     ),
     Layer.provide(handlers),
-    Layer.provide([
-      Platform,
-      Logger.layer([Logger.make(({ message }) => logs.push(String(message)))])
-    ]),
+    Layer.provide([Platform, Logger.layer([])]),
     (all) => Layer.build(all as Layer.Layer<Client>)
   )
   yield* Effect.provide(
     Client.use(({ call }) => call(Begin, undefined)),
     node
   )
-  return logs
 })
 
 const add = (by: string) => Effect.as(Effect.orDie(db(Notes).add({ by })), 0)
@@ -81,23 +76,4 @@ long(simulated)("[AC7] work acts for a user who has logged out, and catches a re
     const each = ["NotAuthorized", 1]
     assert.deepEqual(seen, { consumer: each, job: each, step: each })
   })
-)
-
-simulated(
-  "[AC10] on a node that is not closed, the client of a job skips the rules, with one warning",
-  () =>
-    Effect.gen(function* () {
-      const counts: Array<number> = []
-      const count = Client.use(({ documents }) => documents.count("notes"))
-      const logs = yield* begin(
-        Jobs.consume(() =>
-          Effect.map(Effect.all([count, count]), (both) => void counts.push(...both))
-        )
-      )
-      yield* eventually(Effect.void, () => counts.length === 2)
-      assert.lengthOf(
-        logs.filter((line) => line.includes("the queue jobs uses notes through a client")),
-        1
-      )
-    })
 )

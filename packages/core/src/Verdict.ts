@@ -74,6 +74,10 @@ export const refusalOf = (value: unknown, emptyListPasses = false): No | undefin
   return isNo ? { what: describe(value), cure: plainNo } : undefined
 }
 
+/** What a guard or a lookup admits by: `true`, or a document that it has found (AC10). @category guards */
+export const isYes = (value: unknown): boolean =>
+  value === true || (Option.isOption(value) ? Option.exists(value, isYes) : "_id" in Object(value))
+
 /** A document or a user, which may hold anything. */
 const hasId = (value: unknown) => "_id" in Object(value) || "id" in Object(value)
 

@@ -21,10 +21,12 @@ const Text = Schema.NonEmptyString.check(Schema.isMaxLength(40))
 
 class Writer extends User.make("Writer", Struct({ id: Text, sessionId: Text, email: Text })) {}
 class Sessions extends Collection.make("sessions", {
-  document: Struct({ _id: Text, email: Text })
+  document: Struct({ _id: Text, email: Text }),
+  open: true
 }) {}
 class Offers extends Collection.make("offers", {
-  document: Struct({ _id: Text, essayId: Text, email: Text })
+  document: Struct({ _id: Text, essayId: Text, email: Text }),
+  open: true
 }) {}
 export class Essays extends Collection.make("essays", {
   document: Struct({ _id: Text, owner: Text, stage: Int })
@@ -74,6 +76,7 @@ const handlers = (bug?: Bug) =>
   Layer.mergeAll(
     Writer.toLayer(function* ({ sessionId }) {
       if (bug !== "no lookup") yield* db(Sessions).getOrFail(sessionId)
+      return true
     }),
     Essays.rules(Writer, { read: mine, write: mine }),
     Register.toLayer(function* (email) {

@@ -20,6 +20,7 @@ const begun = [{ signUp: "ada" }, { id: 1, call: "Begin", user }]
 const payload = { essayId: { $stored: "essays", by: 1, path: ["_id"] } }
 
 const options: Sim.CheckOptions = {
+  exposures: { Take: { changes: ["essays.owner"] } },
   ...login,
   invariants: {
     *"only its owner reads an essay"({ recent }) {

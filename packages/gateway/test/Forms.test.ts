@@ -5,7 +5,7 @@ import { Cause, Context, Effect, Layer, Option, Schema, Stream, Struct } from "e
 import { HttpRouter, HttpServerResponse } from "effect/http"
 import { RpcGroup, RpcMiddleware } from "effect/rpc"
 import { long } from "../../harness/tags.ts"
-import { byToken, startGateway, test, testBoth } from "./support.ts"
+import { byToken, Notes, startGateway, test, testBoth } from "./support.ts"
 
 class Me extends User.make("Me", Schema.Struct({ id: Schema.String })) {}
 class Spy extends RpcMiddleware.Service<Spy>()("Spy") {}
@@ -55,21 +55,24 @@ const who = () => Effect.map(Me.optional, (me) => Option.getOrUndefined(me)?.id 
 
 const start = Effect.fnUntraced(function* (options?: Parameters<typeof startGateway>[1]) {
   const cookies: Array<string | undefined> = []
-  const node = Layer.provide(CloudNode.layer(Api, { listen: "127.0.0.1:0" }), [
-    Edit.toLayer(Effect.succeed),
-    Find.toLayer(Effect.succeed),
-    Add.toLayer(Effect.succeed),
-    Put.toLayer(Effect.succeed),
-    Save.toLayer((saved) => Effect.succeed(saved)),
-    ...echoes.map((each) => each.toLayer(Effect.succeed)),
-    Paid.toLayer(who),
-    Refund.toLayer(who),
-    Attach.toLayer(({ file: { bytes, type }, ...rest }) =>
-      Effect.as(Stream.runDrain(bytes), { ...rest, type })
-    ),
-    Show.toLayer((type) => Stream.make({ type })),
-    Layer.succeed(Spy, (next, { headers }) => (cookies.push(headers["cookie"]), next))
-  ])
+  const node = Layer.provide(
+    CloudNode.layer(Api, { listen: "127.0.0.1:0", collections: [Notes], database: () => true }),
+    [
+      Edit.toLayer(Effect.succeed),
+      Find.toLayer(Effect.succeed),
+      Add.toLayer(Effect.succeed),
+      Put.toLayer(Effect.succeed),
+      Save.toLayer((saved) => Effect.succeed(saved)),
+      ...echoes.map((each) => each.toLayer(Effect.succeed)),
+      Paid.toLayer(who),
+      Refund.toLayer(who),
+      Attach.toLayer(({ file: { bytes, type }, ...rest }) =>
+        Effect.as(Stream.runDrain(bytes), { ...rest, type })
+      ),
+      Show.toLayer((type) => Stream.make({ type })),
+      Layer.succeed(Spy, (next, { headers }) => (cookies.push(headers["cookie"]), next))
+    ]
+  )
   const { address } = Context.get(yield* Layer.build(node), CloudNode)
   const client = Context.get(yield* Layer.build(Client.layer({ seeds: [address] })), Client)
   return { client, cookies, ...(yield* startGateway(client, { services: Api, ...options })) }

@@ -22,7 +22,8 @@ const { Int, String: Text } = Schema
 class Me extends User.make("Me", Schema.Struct({ id: Text, role: Text })) {}
 class NoSeat extends Schema.TaggedError<NoSeat>()("NoSeat", {}) {}
 class Notes extends Collection.make("notes", {
-  document: Schema.Struct({ _id: Text, text: Text })
+  document: Schema.Struct({ _id: Text, text: Text }),
+  open: true
 }) {}
 
 const mine = { user: Me, success: Text, error: NoSeat }
@@ -46,6 +47,7 @@ const start = Effect.gen(function* () {
     Room.toLayer(
       function* () {
         if (Option.isNone(yield* db(Notes).get((yield* Me).id))) return yield* new NoSeat()
+        return true
       },
       () => Effect.map(db(Notes).getOrFail("room"), ({ text }) => text)
     ),
@@ -58,7 +60,11 @@ const start = Effect.gen(function* () {
     Sign.toLayer(() => Effect.map(who, (name) => `${name} ${++count}`)),
     Order.toLayer(() => Client.use(({ call }) => Effect.orDie(call(Sign, undefined))))
   )
-  const Node = CloudNode.layer(Api, { listen: "127.0.0.1:0", collections: [Notes] })
+  const Node = CloudNode.layer(Api, {
+    listen: "127.0.0.1:0",
+    collections: [Notes],
+    database: () => true
+  })
   const { address } = Context.get(yield* Layer.build(Layer.provide(Node, handlers)), CloudNode)
   const client = Context.get(yield* Layer.build(Client.layer({ seeds: [address] })), Client)
   const gateway = yield* startGateway(client, {

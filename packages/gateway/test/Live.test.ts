@@ -24,7 +24,8 @@ const { Int, String: Text } = Schema
 class Me extends User.make("Me", Schema.Struct({ id: Text, role: Text })) {}
 class NoSeat extends Schema.TaggedError<NoSeat>()("NoSeat", {}) {}
 class Counts extends Collection.make("counts", {
-  document: Schema.Struct({ _id: Text, n: Int })
+  document: Schema.Struct({ _id: Text, n: Int }),
+  open: true
 }) {}
 
 /** The count `room`, for users who have a count of their own. */
@@ -45,6 +46,7 @@ const start = Effect.fnUntraced(function* (options: Parameters<typeof startGatew
     Room.toLayer(
       function* () {
         if (Option.isNone(yield* db(Counts).get((yield* Me).id))) return yield* new NoSeat()
+        return true
       },
       () => room
     ),
@@ -55,7 +57,8 @@ const start = Effect.fnUntraced(function* (options: Parameters<typeof startGatew
   )
   const Node = CloudNode.layer(RpcGroup.make(Room, Who, Slow, Card, Hidden), {
     listen: "127.0.0.1:0",
-    collections: [Counts]
+    collections: [Counts],
+    database: () => true
   })
   const { address } = Context.get(yield* Layer.build(Layer.provide(Node, handlers)), CloudNode)
   const client = yield* Effect.provide(

@@ -11,7 +11,8 @@ import { eventually, poll, startGateway, test } from "./support.ts"
 
 class Me extends User.make("Me", Schema.Struct({ id: Schema.String })) {}
 class Lines extends Collection.make("lines", {
-  document: Schema.Struct({ _id: Schema.String, at: Schema.Int, text: Schema.String })
+  document: Schema.Struct({ _id: Schema.String, at: Schema.Int, text: Schema.String }),
+  open: true
 }) {}
 class Say extends Mutation.make("Say", { user: Me.optional, payload: Schema.String }) {}
 class Who extends Service.make("Who", { user: Me.optional, success: Schema.String }) {}
@@ -248,7 +249,11 @@ const start = Effect.gen(function* () {
     if (text === "slow") yield* gate.await
     yield* db(Lines).add({ at: yield* db(Lines).count(), text: `${yield* name} ${text.trim()}` })
   })
-  const Node = CloudNode.layer(Api, { listen: "127.0.0.1:0", collections: [Lines] })
+  const Node = CloudNode.layer(Api, {
+    listen: "127.0.0.1:0",
+    collections: [Lines],
+    database: () => true
+  })
   const node = yield* Layer.build(Layer.provide(Node, [say, Who.toLayer(() => name)]))
   const seeds = [Context.get(node, CloudNode).address]
   const direct = Context.get(yield* Layer.build(Client.layer({ seeds })), Client)

@@ -10,7 +10,7 @@ import { join } from "node:path"
 import { gunzipSync } from "node:zlib"
 import { long } from "../../harness/tags.ts"
 import type { GatewayOptions } from "../src/index.ts"
-import { bearer, startGateway, test } from "./support.ts"
+import { bearer, Notes, startGateway, test } from "./support.ts"
 
 class Me extends User.make("Me", Schema.Struct({ id: Schema.String })) {}
 class Gone extends Schema.TaggedError<Gone>()("Gone", {}, { httpApiStatus: 404 }) {}
@@ -51,7 +51,7 @@ const Api = RpcGroup.make(Find, Put, Remove, Newest, Visit, Outer)
 const name = Effect.map(Me.optional, (me) => Option.getOrUndefined(me)?.id ?? "a guest")
 
 const start = Effect.fnUntraced(function* (options: GatewayOptions = {}) {
-  const node = CloudNode.layer(Api, { listen: "127.0.0.1:0" }).pipe(
+  const node = CloudNode.layer(Api, { listen: "127.0.0.1:0", collections: [Notes] }).pipe(
     Layer.provide([
       Find.toLayer(Effect.succeed),
       Put.toLayer(Effect.succeed),
@@ -131,8 +131,9 @@ test("[GW21] without a login, only the services with an optional user answer", f
   }
   assert.strictEqual((yield* send("POST /call/Outer", undefined, bearer("good"))).json, "ada")
   yield* refuses(401, "invalid or has expired", "GET /books/newest", undefined, bearer("bad"))
-  for (const line of ["GET /shelves/a/books", "DELETE /books/1", "GET /live/Outer", "GET /metrics"])
+  for (const line of ["GET /shelves/a/books", "DELETE /books/1", "GET /live/Outer"])
     yield* refuses(401, "log in", line)
+  yield* refuses(401, "is for a scraper", "GET /metrics")
 
   const page = yield* Effect.provideService(Client, Client, yield* connect())
   assert.strictEqual(yield* Me.as({ id: "eve" })(page.call(Visit, undefined)), "a guest")

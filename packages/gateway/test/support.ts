@@ -83,10 +83,12 @@ export class Notes extends Collection.make("notes", {
     icon: Schema.optionalKey(Schema.Uint8Array),
     logo: Schema.optionalKey(Schema.Uint8Array),
     files: Schema.optionalKey(Schema.Array(Schema.Struct({ data: Schema.Uint8Array })))
-  })
+  }),
+  open: true
 }) {}
 export class Secrets extends Collection.make("secrets", {
-  document: Schema.Struct({ _id: Schema.String })
+  document: Schema.Struct({ _id: Schema.String }),
+  open: true
 }) {}
 
 const Exposed = RpcGroup.make(Buy, Echo, Inspect, Hold, Count, Flood, Sum)

@@ -36,6 +36,8 @@ export interface ConnectOptions {
   readonly seeds?: ReadonlyArray<string> | undefined
   /** Nodes: the path of a key file, or its contents. Default: `DISTRI_KEY`. */
   readonly key?: string | undefined
+  /** Nodes without a key, such as under `distri dev`: the name of the client key that this client stands for. */
+  readonly name?: string | undefined
   /** Nodes: connect only to a cloud with this name. Default: any. */
   readonly cluster?: string | undefined
   /** For a script with the cloud key: it may use all documents, whatever the rules. */

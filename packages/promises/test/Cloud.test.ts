@@ -3,12 +3,14 @@ import {
   DocumentDecodeError,
   DuplicateKey,
   InvalidDocument,
+  CloudNode,
+  type CloudNodeOptions,
   NotAuthorized,
   ServiceError
 } from "@distri/core"
 import { TestCloud } from "@distri/simulation"
 import { assert, describe, expectTypeOf, it } from "@effect/vitest"
-import { Schema } from "effect"
+import { Layer, Schema } from "effect"
 import { getEventListeners } from "node:events"
 import { type CloudTransaction, connect } from "../src/index.ts"
 import * as App from "./support.ts"
@@ -254,7 +256,9 @@ it.each([
 
 const start = async () => {
   const { layer, ...probes } = App.makeHandlers()
-  return { ...(await connect({ layer: TestCloud.layer(App.Api, layer) })), ...probes }
+  const node = (options: CloudNodeOptions) =>
+    Layer.provide(CloudNode.layer(App.Api, { ...options, database: () => true }), layer)
+  return { ...(await connect({ layer: TestCloud.layer(node) })), ...probes }
 }
 
 const countersOf = (tx: CloudTransaction) => tx.collection(Counters)

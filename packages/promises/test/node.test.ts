@@ -31,7 +31,9 @@ const Servers = Gateway.layer({
   authenticate: ({ token }) => Effect.succeed(token ? { id: token } : undefined),
   authorize: () => true
 }).pipe(
-  Layer.provideMerge(CloudNode.layer(Api, { listen, collections: [Counters] })),
+  Layer.provideMerge(
+    CloudNode.layer(Api, { listen, collections: [Counters], database: () => true })
+  ),
   Layer.provide([makeHandlers().layer, DistriNode.layer])
 )
 

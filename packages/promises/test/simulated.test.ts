@@ -12,9 +12,12 @@ const options = (client: (nodes: ReadonlyArray<string>) => Promise<unknown>) => 
   clients: 1,
   livenessPhase: "2 seconds" as const,
   node: ({ address, others }: Sim.Node) =>
-    CloudNode.layer(Api, { listen: address, seeds: others, collections: [Counters] }).pipe(
-      Layer.provide(makeHandlers().layer)
-    ),
+    CloudNode.layer(Api, {
+      listen: address,
+      seeds: others,
+      collections: [Counters],
+      database: () => true
+    }).pipe(Layer.provide(makeHandlers().layer)),
   client: ({ nodes }: Sim.Client<never, never>) => Effect.promise(() => client(nodes))
 })
 

@@ -6,7 +6,8 @@ import { RpcGroup, RpcMiddleware } from "effect/rpc"
 export class Me extends User.make("Me", Schema.Struct({ id: Schema.String })) {}
 export class TooMuch extends Schema.TaggedError<TooMuch>()("TooMuch", { by: Schema.Int }) {}
 export class Counters extends Collection.make("counters", {
-  document: Schema.Struct({ _id: Schema.String, count: Schema.Int })
+  document: Schema.Struct({ _id: Schema.String, count: Schema.Int }),
+  open: true
 }) {}
 
 class Tenant extends Context.Service<Tenant, string>()("Tenant") {}

@@ -198,7 +198,7 @@ const start = Effect.gen(function* () {
     authorize: (_, request) => (request.action === "call" && asked.push(request.payload), true)
   }).pipe(
     Layer.provide(CloudNode.layer(services, { listen, storage: Storage.layerMemory })),
-    Layer.provide(Send.toLayer(() => Effect.void)),
+    Layer.provide(Send.toLayer(() => Effect.succeed(true))),
     Layer.provide([board, makeHandlers().layer, Double.toLayer(({ n }) => Effect.succeed(2 * n))])
   )
   const { url } = yield* Effect.provide(Gateway, yield* Layer.build(servers))

@@ -12,7 +12,7 @@
  *
  * - The layer also provides the real clock, because a node needs time to pass. `TestClock.adjust` is of no use
  *   inside it; to control time or inject faults, use `Sim`.
- * - Without a key, every caller may vouch for a user, and a `callers` function admits every caller.
+ * - Its `Client` has the rights of the cloud key. To call as the holder of a client key, use `TestCloud.client`.
  */
 import { Client } from "@distri/core/client/Client"
 import { CloudNode, type CloudNodeOptions } from "@distri/core/cloud/CloudNode"
@@ -29,8 +29,10 @@ import type { MiddlewareOf } from "@distri/core/rpc/Service"
 import { MemoryBucket } from "@distri/core/storage/MemoryBucket"
 import { StandIn } from "@distri/core/storage/Storage"
 import * as MemoryTransport from "@distri/core/transport/MemoryTransport"
+import type { Transport } from "@distri/core/transport/Transport"
 import * as Clock from "effect/Clock"
 import * as Console from "effect/Console"
+import * as Context from "effect/Context"
 import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
@@ -39,6 +41,7 @@ import * as References from "effect/References"
 import type * as Result from "effect/Result"
 import type * as Rpc from "effect/rpc/Rpc"
 import * as RpcGroup from "effect/rpc/RpcGroup"
+import type * as Scope from "effect/Scope"
 // oxlint-disable-next-line eslint/no-restricted-imports -- it reads only the source of the program
 import { readFileSync } from "node:fs"
 import type { Services } from "./program/Program.ts"
@@ -74,10 +77,9 @@ export const layer: {
   >
 } = (source: unknown, ...handlers: ReadonlyArray<Layer.Layer<never>>) => {
   const node = appOf(source, handlers)({ listen, leaveOnStop: false })
-  const client = Layer.unwrap(
-    CloudNode.useSync(({ address }) => Client.layer({ seeds: [address] }))
-  )
-  return client.pipe(
+  const own = Layer.unwrap(CloudNode.useSync(({ address }) => Client.layer({ seeds: [address] })))
+  return own.pipe(
+    Layer.merge(Layer.effect(Platform, Effect.context<Transport | SecureRandom.SecureRandom>())),
     Layer.provideMerge(node),
     Layer.provide(platform),
     Layer.provideMerge(Layer.sync(StandIn, () => new MemoryBucket())),
@@ -85,6 +87,25 @@ export const layer: {
     Layer.fresh
   ) as never
 }
+
+const Platform = Context.Service<Context.Context<Transport | SecureRandom.SecureRandom>>(
+  "@distri/simulation/TestCloud"
+)
+
+/**
+ * Another client of the cloud, with the rights of the client key `name`, to test `callers`, `trust` and `database`.
+ *
+ * @category constructors
+ */
+export const client = (
+  name: string
+): Effect.Effect<Client["Service"], never, CloudNode | Scope.Scope> =>
+  Effect.gen(function* () {
+    const { address } = yield* CloudNode
+    const platform = Context.getUnsafe(yield* Effect.context<never>(), Platform)
+    const building = Layer.build(Layer.fresh(Client.layer({ seeds: [address], name })))
+    return Context.get(yield* Effect.provideContext(building, platform), Client)
+  }).pipe(Effect.orDie)
 
 /**
  * A collection of the cloud's database, to arrange and to assert. Creates it if it is missing. Unlike

@@ -17,7 +17,8 @@ import { Sim, TestCloud } from "../src/index.ts"
 
 class Me extends User.make("Me", Schema.Struct({ id: Schema.String })) {}
 class Visitors extends Collection.make("visitors", {
-  document: Schema.Struct({ _id: Schema.String, visits: Schema.Int })
+  document: Schema.Struct({ _id: Schema.String, visits: Schema.Int }),
+  open: true
 }) {}
 class Visit extends Mutation.make("Visit", { user: Me, callers: "nodes" }) {}
 class Visits extends Query.make("Visits", { user: Me, success: Schema.Int }) {}
@@ -64,7 +65,8 @@ it("runs without a test framework, and each use has its own cloud", async () => 
 it.effect("[KP2] a collection bounds itself", () => {
   class Logins extends Collection.make("logins", {
     document: Schema.Struct({ _id: Schema.String, at: Schema.Int }),
-    keep: { newest: 2, by: "at" }
+    keep: { newest: 2, by: "at" },
+    open: true
   }) {}
   const node = (options: CloudNodeOptions) =>
     CloudNode.layer(RpcGroup.make(), { ...options, collections: [Logins] })

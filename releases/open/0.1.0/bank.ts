@@ -22,12 +22,14 @@ class Entries extends Collection.make("entries", {
     receipt: Schema.String,
     on: Schema.Date
   }),
-  indexes: [{ name: "receipt", keys: ["receipt"], unique: true }]
+  indexes: [{ name: "receipt", keys: ["receipt"], unique: true }],
+  open: true
 }) {}
 
 /** What each consumer has handled, in its order. */
 class Seen extends Collection.make("seen", {
-  document: Schema.Struct({ _id: Schema.String, events: Schema.Array(Schema.String) })
+  document: Schema.Struct({ _id: Schema.String, events: Schema.Array(Schema.String) }),
+  open: true
 }) {}
 
 const Note = Schema.Struct({ note: Schema.String, on: Schema.Date })

@@ -56,7 +56,6 @@ export interface Options<
 const notOfNode = {
   cluster: "write the option name",
   collections: "write the option collections",
-  closed: "an App is always closed; give a collection that needs no rules the option open",
   listen: "set DISTRI_NODES",
   seeds: "set DISTRI_NODES",
   advertise: "set DISTRI_SELF",

@@ -12,7 +12,7 @@ import { importExample } from "./example.ts"
 const { app } = await importExample("app.ts")
 
 // The benchmark's client fills the database, which the example keeps to its nodes.
-const node = app.node({ ...options, cluster: "distri", database: () => undefined })
+const node = app.node({ ...options, cluster: "distri", database: () => true })
 const layer = Layer.provideMerge(app.gateway({ listen: "127.0.0.1:0" }), node)
 
 DistriNode.runMain(

@@ -32,19 +32,21 @@ const Article = Schema.Struct({
   createdAt: Schema.Date
 })
 
-class People extends Collection.make("people", { document: Person }) {}
+class People extends Collection.make("people", { document: Person, open: true }) {}
 class Articles extends Collection.make("articles", {
   document: Article,
   indexes: [
     { name: "slug", keys: ["slug"], unique: true },
     { name: "author", keys: ["author", "createdAt"] }
-  ]
+  ],
+  open: true
 }) {}
 
 class Likes extends Collection.make("likes", {
   document: Schema.Struct({ _id: Text, person: Text, article: Text }),
   indexes: [{ name: "article", keys: ["article"] }],
-  references: { article: { to: Articles, onDelete: "cascade" } }
+  references: { article: { to: Articles, onDelete: "cascade" } },
+  open: true
 }) {}
 
 /** Nothing is offered to it. An idle node has its worker. */

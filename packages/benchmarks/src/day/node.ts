@@ -54,8 +54,7 @@ const own: Partial<CloudNodeOptions> = {
   collections: Object.values(model),
   ...(postgres && { engine: postgres.PostgresEngine.layer({ url, schema: "helpdesk" }) }),
   // The driver has the cloud's key, and fills the database.
-  database: ({ _tag }) => (_tag === "Node" || _tag === "Cloud" ? undefined : "needs the cloud key"),
-  closed: true
+  database: ({ _tag }) => (_tag === "Node" || _tag === "Cloud" ? true : "needs the cloud key")
 }
 
 serve({

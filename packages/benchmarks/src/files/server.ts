@@ -22,7 +22,7 @@ const Get = Query.make("Get", { http: "GET /file", payload: StoredFile, success:
 const [services, listen] = [RpcGroup.make(Put, Get), "127.0.0.1:0"]
 const storage = S3.layer({ bucket: "test", endpoint, credentials })
 const node = Layer.provide(CloudNode.layer(services, { listen, storage }), [
-  Put.toLayer(() => Effect.void),
+  Put.toLayer(() => Effect.succeed(true)),
   Get.toLayer(Effect.succeed)
 ])
 const gateway = Layer.effectDiscard(Gateway.useSync(({ url }) => greet(url))).pipe(

@@ -8,11 +8,13 @@ const { Int, String: Text } = Schema
 export class Me extends User.make("Me", Schema.Struct({ id: Text })) {}
 
 export class People extends Collection.make("people", {
-  document: Schema.Struct({ _id: Text, name: Text, visits: Int })
+  document: Schema.Struct({ _id: Text, name: Text, visits: Int }),
+  open: true
 }) {}
 export class Messages extends Collection.make("messages", {
   document: Schema.Struct({ _id: Text, room: Text, number: Int, author: Text, text: Text }),
-  indexes: [{ name: "room", keys: ["room", "number"] }]
+  indexes: [{ name: "room", keys: ["room", "number"] }],
+  open: true
 }) {}
 
 const text = { payload: Text, success: Text }

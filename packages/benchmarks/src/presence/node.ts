@@ -6,5 +6,5 @@ import { Here } from "./app.ts"
 
 runNode(
   RpcGroup.make(Here),
-  Here.toLayer(() => Effect.void)
+  Here.toLayer(() => Effect.succeed(true))
 )

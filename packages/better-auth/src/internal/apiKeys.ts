@@ -1,5 +1,4 @@
 /** Finds the API key of a request, if its configuration lets it stand for its user (AC24). */
-import type { Gate } from "@distri/core/database/caller/Gate"
 import type { Auth, BetterAuthPlugin } from "better-auth"
 import { isAPIError } from "better-auth/api"
 import { KeyLimited, originsHeader } from "./services.ts"
@@ -15,16 +14,9 @@ interface Refusal {
   readonly details?: { readonly tryAgainIn: number }
 }
 
-/** What is used of `@better-auth/api-key`, which a program need not have. */
-interface KeyApi {
-  verifyApiKey(request: {
-    body: { key: string }
-  }): Promise<{ key: Key | null; error: Refusal | null }>
-}
-
 type Found = Key | KeyLimited | null
 
-export const findKey = async (auth: Auth, gate: Gate, token: string): Promise<Found> => {
+export const findKey = async (auth: Auth, token: string): Promise<Found> => {
   const plugins: ReadonlyArray<BetterAuthPlugin> = auth.options.plugins ?? []
   const plugin = plugins.find(({ id }) => id === "api-key")
   if (plugin === undefined) return null
@@ -37,19 +29,17 @@ export const findKey = async (auth: Auth, gate: Gate, token: string): Promise<Fo
       (header === "authorization" ? await asSession(auth, header, `Bearer ${token}`) : null)
     if (found !== null) return found
   }
-  if (headers.size > 0) return null
-  const { error, key } = await (auth.api as unknown as KeyApi).verifyApiKey({
-    body: { key: token }
-  })
-  if (key === null) return limitOf(error)
-  const { isClosed } = gate.options
-  gate.warnOnce(
-    "API keys",
-    () =>
-      `an API key was ${isClosed ? "refused" : "taken"} as the login of its owner, and no configuration of apiKey() says enableSessionForAPIKeys: true; a node with closed: true demands that`
-  )
-  return isClosed ? null : key
+  if (headers.size === 0 && !explained.has(plugin)) {
+    explained.add(plugin)
+    const { logger } = await auth.$context
+    logger.warn(
+      "a bearer token was refused; to take API keys as logins, write apiKey({ enableSessionForAPIKeys: true })"
+    )
+  }
+  return null
 }
+
+const explained = new WeakSet<BetterAuthPlugin>()
 
 const loginHeaders = new WeakMap<BetterAuthPlugin, ReadonlySet<string>>()
 
@@ -62,7 +52,7 @@ const headersOfLogins = ({ hooks }: BetterAuthPlugin): ReadonlySet<string> => {
 }
 
 /**
- * For a closed node: no route takes an API key as a login, wherever a configuration finds it in the request. The key
+ * No route takes an API key as a login, wherever a configuration finds it in the request. The key
  * could otherwise manage its account, and so make a key without its own `permissions`.
  */
 export const withoutKeysAtRoutes = (plugin: BetterAuthPlugin): BetterAuthPlugin => {

@@ -1,6 +1,5 @@
 /** The options that fit better-auth to a cloud. Those of the program win (AC28, AC29). */
 import * as RateLimiterDistri from "@distri/core/client/RateLimiterDistri"
-import type { Gate } from "@distri/core/database/caller/Gate"
 import { addressHeader } from "@distri/core/rpc/Limit"
 import type { BetterAuthOptions } from "better-auth"
 import { isAPIError } from "better-auth/api"
@@ -30,7 +29,6 @@ import * as Usable from "./usable.ts"
 /** `isRoute`: whether better-auth has a route with exactly this path. */
 export const makeOptions = Effect.fnUntraced(function* (
   settings: Settings,
-  gate: Gate,
   { password }: Passwords,
   isRoute: (path: string) => boolean
 ) {
@@ -74,7 +72,7 @@ export const makeOptions = Effect.fnUntraced(function* (
     plugins: [
       // First, so that a plugin of the program can replace that route too.
       Plugins.otherSessions,
-      ...(gate.options.isClosed ? plugins.map(withoutKeysAtRoutes) : plugins),
+      ...plugins.map(withoutKeysAtRoutes),
       ...(hasMail ? [senders] : []),
       Plugins.gatewayOrigins,
       Plugins.keyLimitWarning(),

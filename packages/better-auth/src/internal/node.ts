@@ -2,7 +2,6 @@
 import * as NodePart from "@distri/core/cloud/NodePart"
 import { Simulator } from "@distri/core/cloud/Simulator"
 import { UserServices } from "@distri/core/cloud/UserServices"
-import type { Gate } from "@distri/core/database/caller/Gate"
 import { Database } from "@distri/core/database/node/Database"
 import { addressHeader } from "@distri/core/rpc/Limit"
 import * as WriteHold from "@distri/core/database/node/writeHold"
@@ -41,30 +40,25 @@ export const layer = (settings: Settings) =>
       ...(settings.isDev ? [DevMails] : [])
     ],
     // Whoever writes these collections can log in as anybody.
-    isPrivate: true,
+    hasUsers: true,
     handlers: Layer.unwrap(
       Effect.gen(function* () {
         const database = yield* Database
-        const { gate } = database.host!
         const passwords = yield* Passwords.make(settings)
-        const call = yield* start(settings, gate, passwords)
+        const call = yield* start(settings, passwords)
         return Layer.merge(
-          handlersOf(settings, call, gate, passwords),
+          handlersOf(settings, call, passwords),
           Operator.handlers(settings, call, database)
         )
       })
     )
   })
 
-const start = Effect.fnUntraced(function* (
-  settings: Settings,
-  gate: Gate,
-  passwords: Passwords.Passwords
-) {
+const start = Effect.fnUntraced(function* (settings: Settings, passwords: Passwords.Passwords) {
   let auth: Auth | undefined
   const isRoute = (path: string) =>
     Object.values(auth!.api).some((endpoint) => endpoint.path === path)
-  const options = yield* makeOptions(settings, gate, passwords, isRoute)
+  const options = yield* makeOptions(settings, passwords, isRoute)
   const outbox = yield* Outbox.make(settings)
   const call: Call = (body, isSure = constTrue) =>
     enter(() => body((auth ??= betterAuth(options))), isSure).pipe(
@@ -103,7 +97,6 @@ const checkMail = ({ emailAndPassword: passwords, emailVerification }: BetterAut
 const handlersOf = (
   { origin, secrets, services }: Settings,
   call: Call,
-  gate: Gate,
   { inTurn }: Passwords.Passwords
 ) =>
   Layer.mergeAll(
@@ -124,7 +117,7 @@ const handlersOf = (
     ),
     services.Identify.toLayer((credentials) =>
       Effect.flatMap(
-        call((auth) => identify(auth, gate, secrets(), credentials), Boolean),
+        call((auth) => identify(auth, secrets(), credentials), Boolean),
         (found) => (found instanceof KeyLimited ? Effect.fail(found) : Effect.succeed(found))
       )
     )

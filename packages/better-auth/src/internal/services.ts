@@ -29,9 +29,8 @@ export const needsHash = ({ method, target }: AccountRequest): boolean =>
 /** A caller names the visitor's address, so it must be one that may vouch for the user. */
 export const make = (trust: ReadonlyArray<string>) => {
   const callers = (caller: Identity) =>
-    (caller._tag === "Client" ? trust.includes(caller.name) : caller._tag !== "Anonymous")
-      ? undefined
-      : "this caller may not log users in; list its key's name in the option trust of the user"
+    (caller._tag === "Client" ? trust.includes(caller.name) : caller._tag !== "Anonymous") ||
+    "this caller may not log users in; list its key's name in the option trust of the user"
   return {
     Respond: Service.make("distri/AuthRespond", {
       payload: Schema.Struct({

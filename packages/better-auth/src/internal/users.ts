@@ -1,5 +1,4 @@
 /** Finds the user of a session or an API key, and tells whether that still holds (AC24, AC25). */
-import type { Gate } from "@distri/core/database/caller/Gate"
 import { Database } from "@distri/core/database/node/Database"
 import { rawOf } from "@distri/core/database/node/RawDatabase"
 import { DbRead } from "@distri/core/functions/DbRead"
@@ -29,14 +28,13 @@ export const isLent = ({ _id }: { readonly _id?: unknown }) => String(_id).start
  */
 export const identify = async (
   auth: Auth,
-  gate: Gate,
   secrets: Secrets,
   { cookie, token }: typeof Credentials.Type
 ) => {
   const { authCookies, internalAdapter, sessionConfig } = await auth.$context
   const signed = unescape(token) || parseHeader(cookie)[authCookies.sessionToken.name]
   const value = signedValue(secrets, signed ?? "")
-  if (value === undefined) return token ? identifyKey(auth, gate, token) : null
+  if (value === undefined) return token ? identifyKey(auth, token) : null
   // The collection has no session that has expired.
   const found = await internalAdapter.findSession(value)
   if (found === null) return null
@@ -56,8 +54,8 @@ const isBanned = (id: string) =>
     rawOf(database).documents.get("auth-user", id, { consistency: "local" })
   ).pipe(Effect.map(Option.exists(({ document }) => document["banned"] === true)))
 
-const identifyKey = async (auth: Auth, gate: Gate, token: string) => {
-  const key = await findKey(auth, gate, token)
+const identifyKey = async (auth: Auth, token: string) => {
+  const key = await findKey(auth, token)
   if (key instanceof KeyLimited) return key
   const { internalAdapter } = await auth.$context
   let user = key && (await internalAdapter.findUserById(key.referenceId))

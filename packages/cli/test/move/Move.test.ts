@@ -254,7 +254,7 @@ test("[PG105] a move does not commit after a forced cancellation", function* () 
 
 simulated("[PG109] a move needs the cloud key", () =>
   Effect.gen(function* () {
-    yield* startNode(7401, [], { database: "anyone" })
+    yield* startNode(7401, [], { database: () => true })
     for (const proof of [keyOf("web"), nothing, cloudKey]) {
       const { call, stream } = yield* clientAs(proof)
       const record = { id: "id", destination: "a", title: "a", isSealed: true }

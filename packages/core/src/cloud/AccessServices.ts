@@ -46,7 +46,7 @@ const isNodeId = Schema.is(NodeId)
 
 /** A `callers` function: returns the reason for a denial, or undefined to allow the call. */
 export const requireCloudKey = ({ _tag }: Identity) =>
-  _tag === "Cloud" ? undefined : "this service is for the holder of the cloud key"
+  _tag === "Cloud" || "this service is for the holder of the cloud key"
 
 /**
  * `client/NAME` or `node/NAME`, at most 128 characters. A name that no client or node can have is rejected,

@@ -29,7 +29,7 @@ export type MigrationStatus = typeof MigrationStatus.Type
 /** With `count`, waits for up to 20 s until the node has counted. @category protocols */
 export class ListMigrations extends Service.make("distri/ListMigrations", {
   // Before a migration, a node asks the others for their schemas.
-  callers: (caller) => (caller._tag === "Node" ? undefined : requireCloudKey(caller)),
+  callers: (caller) => caller._tag === "Node" || requireCloudKey(caller),
   repeat: "read",
   payload: Schema.Struct({ count: Schema.Boolean }),
   success: Schema.Array(MigrationStatus)

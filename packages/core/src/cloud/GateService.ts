@@ -2,7 +2,7 @@
 import * as Schema from "effect/Schema"
 import * as Service from "../rpc/Service.ts"
 
-/** Only a node that is closed or has rules offers it. @category services */
+/** Only a node with users offers it. @category services */
 export class GateService extends Service.make("distri/Gate", {
   payload: Schema.Struct({ collections: Schema.Array(Schema.String) }),
   /** `refused`: those of the collections that code without a user may not use. */

@@ -13,8 +13,8 @@ export interface NodePart {
   /** Of `Service.make`, and named `distri/...`. */
   readonly services: ReadonlyArray<Service.Any>
   readonly collections: ReadonlyArray<Collection.Any>
-  /** Makes `database: "nodes"` the default. */
-  readonly isPrivate: boolean
+  /** Makes the node deny by default (AC10). */
+  readonly hasUsers?: boolean
   /** The node builds it once it has a database, which is before that can be read. `OwnClient` works in it. */
   readonly handlers: Layer.Layer<never, never, Database | NodeTable | SecureRandom>
 }

@@ -17,7 +17,7 @@ export const partsFor = (
 ): Array<NodePart> => {
   if (data === undefined || engine !== undefined || otherSeeds.length > 0) return []
   const handlers = SingleNode.toLayer(() => Effect.void) as never
-  return [{ services: [SingleNode], collections: [], isPrivate: false, handlers }]
+  return [{ services: [SingleNode], collections: [], handlers }]
 }
 
 export type Views = ReadonlyArray<{ readonly info: Pick<UpdateInfo, "node" | "services"> }>

@@ -22,7 +22,7 @@ import { deny } from "../rpc/denial.ts"
 import type { Limits } from "../rpc/Limit.ts"
 import * as Service from "../rpc/Service.ts"
 import * as User from "../rpc/User.ts"
-import { type Steps, toHandler, type WithoutMistake } from "./internal/definition.ts"
+import { type Steps, toHandler, type Admitting } from "./internal/definition.ts"
 import { Definition, Frame, type Payload, payloadOf, Serve } from "./protocol/PresenceService.ts"
 import * as Query from "./Query.ts"
 
@@ -58,7 +58,7 @@ export interface Presence<
    * no such as `false` or `Option.none`, the entry ends with `NotAuthorized`.
    */
   readonly toLayer: <Y extends Effect.Effect<any, any, any> = never, A = unknown>(
-    guard: ((room: Room["Type"]) => Steps<Y, A>) & NoInfer<WithoutMistake<A>>
+    guard: ((room: Room["Type"]) => Steps<Y, A>) & NoInfer<Admitting<A>>
   ) => Query.LayerOf<Tag, Y, U>
 }
 

@@ -29,7 +29,7 @@ import {
   Runner,
   type Steps,
   toHandler,
-  type WithoutMistake
+  type Admitting
 } from "./internal/definition.ts"
 import * as Query from "./Query.ts"
 
@@ -55,7 +55,7 @@ export interface Upload<
     guard: ((
       payload: Schema.Struct<Fields>["Type"] & { readonly file: Pick<StoredFile, "name" | "type"> }
     ) => Steps<G, A>) &
-      NoInfer<WithoutMistake<A>>
+      NoInfer<Admitting<A>>
   ) => Query.LayerOf<Tag, G, U>
 }
 

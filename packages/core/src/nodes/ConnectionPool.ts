@@ -27,7 +27,7 @@ export interface ConnectionPoolOptions {
   /** The initial addresses. One reachable node is enough. */
   readonly seeds: ReadonlyArray<Address.Address>
   /** Sent in the handshake: the cloud's name (`cluster`), and the node's name if this process is a node. */
-  readonly hello: Pick<Hello, "cluster" | "node" | "operator">
+  readonly hello: Pick<Hello, "client" | "cluster" | "node" | "operator">
 }
 
 /** An address and why it cannot be reached now. @category models */

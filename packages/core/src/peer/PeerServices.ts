@@ -3,14 +3,11 @@
  * resource), and signalling. `PeerServices.layer` also runs a relay for peers that cannot dial each other.
  *
  * ```ts
- * CloudNode.layer(PeerServices, { ...(await DistriNode.settings()), database: "nodes" }).pipe(
+ * CloudNode.layer(PeerServices, await DistriNode.settings()).pipe(
  *   Layer.provide(PeerServices.layer),
  *   Layer.provide(DistriNode.layer)
  * )
  * ```
- *
- * **Gotchas**: a peer is a client like any other. Unless `database: "nodes"` restricts the database to nodes,
- * a peer may read and write the collections of your program.
  */
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"

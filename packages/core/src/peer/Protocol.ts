@@ -66,7 +66,7 @@ const baseOptions = { repeat: "pure", bodyBytesMax: 8192 } as const
 const peerOnlyOptions = {
   ...baseOptions,
   callers: ({ _tag }: Identity) =>
-    _tag === "Client" ? undefined : "this service is for peers; enrol with an invite"
+    _tag === "Client" || "this service is for peers; enrol with an invite"
 }
 const longPollOptions = { ...peerOnlyOptions, waits: true, concurrency: 10_000 }
 

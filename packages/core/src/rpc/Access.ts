@@ -8,7 +8,6 @@
  * The cloud key is the secret that all nodes share. A client key identifies one client.
  */
 import * as Context from "effect/Context"
-import * as Result from "effect/Result"
 import type { PeerId } from "../transport/PeerId.ts"
 import type { Proof } from "../transport/Proof.ts"
 import { describe } from "../Verdict.ts"
@@ -51,7 +50,7 @@ export type Concurrency = "cores" | number
 /**
  * The identity of the process at the other end of a connection.
  *
- * - `Anonymous`: a client without a key. In a cloud without a cloud key, every client is anonymous.
+ * - `Anonymous`: a client without a key. In a cloud without a cloud key, that is every client without a `name`.
  * - `Client`: a process with a client key. `name` is the name that the key was issued for.
  * - `Cloud`: a process that has the cloud key but is not a node: the CLI, or a `Client.layer` beside a node.
  *   A client key never gets this tag, whatever its name.
@@ -74,17 +73,16 @@ export type Identity =
  *   even then, to verify the node. Programs without a key go through a gateway.
  * - `clients`: callers with a client key or the cloud key. The default.
  * - `nodes`: only the nodes of the cloud.
- * - a function: returns `undefined` to allow the call, or a reason to reject it. If the function throws, the
- *   call is rejected.
+ * - a function: returns `true` to allow the call, and `false` or a reason to reject it. If it throws or returns
+ *   anything else, the call is rejected too.
  *
- * In a cloud without a cloud key, all clients are anonymous. There `clients` admits every caller, and so does a
- * function; only `nodes` still applies. A function that returns anything but a reason or `undefined`, such as a
- * promise or `false`, rejects the call in every cloud.
+ * In a cloud without a cloud key, every local program has the rights of that key, so a function sees it as `Cloud`,
+ * unless it gives its client a `name`.
  *
  * @category models
  * @since 0.1.0
  */
-export type Callers = "anyone" | "clients" | "nodes" | ((caller: Identity) => string | undefined)
+export type Callers = "anyone" | "clients" | "nodes" | ((caller: Identity) => boolean | string)
 
 /** Validates the `callers` option, which JavaScript code can set to any value. @category predicates */
 export const isCallers = (callers: unknown): boolean =>
@@ -177,12 +175,13 @@ export const denialReason = (
     return identity._tag === "Anonymous" && !isLocal
       ? "this service is for clients with a key of this cloud, and this client has none"
       : undefined
-  // Without a key the rule does not apply. It still runs, so that a slip shows before production.
-  const reason: unknown = isLocal
-    ? Result.getOrUndefined(Result.try(() => callers(identity)))
-    : callers(identity)
-  if (reason === undefined || typeof reason === "string") return isLocal ? undefined : reason
+  const verdict: unknown = callers(isLocal && identity._tag === "Anonymous" ? operator : identity)
+  if (verdict === true) return undefined
+  if (verdict === false || typeof verdict === "string")
+    return verdict || "this service does not admit this caller"
   throw new TypeError(
-    `a \`callers\` function must return a string (the reason to reject) or undefined, and this one returned ${describe(reason)}`
+    `a \`callers\` function must return true to admit, or else false or a reason, and this one returned ${describe(verdict)}`
   )
 }
+
+const operator: Identity = { _tag: "Cloud" }

@@ -147,7 +147,7 @@ export type OpenError =
  */
 export const open = Effect.fnUntraced(function* (
   address: Address,
-  hello: Pick<Handshake.Hello, "cluster" | "node" | "operator">,
+  hello: Pick<Handshake.Hello, "client" | "cluster" | "node" | "operator">,
   onReport: OnReport,
   onHeartbeat: OnHeartbeat = () => undefined
 ): Effect.fn.Return<ClientConnection, OpenError, Transport | Scope.Scope> {

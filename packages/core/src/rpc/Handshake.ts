@@ -48,6 +48,7 @@ const defaultLimits: ConnectionLimits = { requests: 256, bytes: 64 * 1024 * 1024
  * - `relay`: the id of a relayed connection between two peers. The sender asks the node to forward its frames
  *   to the other peer.
  * - `operator`: the sender is a tool of the operator. The node believes it only from a holder of the cloud key.
+ * - `client`: the name of the client key that the sender stands for. Only a node without a key believes it.
  *
  * @category schemas
  * @since 0.1.0
@@ -62,7 +63,8 @@ export const Hello = Schema.Struct({
   tellsPart: Schema.optionalKey(Schema.Boolean),
   seen: Schema.optionalKey(Schema.Struct({ log: Schema.String, version: Schema.Number })),
   relay: Schema.optionalKey(Schema.String),
-  operator: Schema.optionalKey(Schema.Boolean)
+  operator: Schema.optionalKey(Schema.Boolean),
+  client: Schema.optionalKey(Schema.String)
 })
 /** @category models */
 export type Hello = typeof Hello.Type
@@ -153,7 +155,7 @@ export interface Negotiated {
 
 type OwnHelloFields = Pick<
   Hello,
-  "cluster" | "limits" | "node" | "operator" | "relay" | "seen" | "tellsPart"
+  "client" | "cluster" | "limits" | "node" | "operator" | "relay" | "seen" | "tellsPart"
 >
 
 const helloOf = (fields: OwnHelloFields): Hello => ({ distri: 1, protocol, release, ...fields })

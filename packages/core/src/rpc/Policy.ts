@@ -59,6 +59,15 @@ export interface Steps<Yielded, A> {
   [Symbol.iterator](): Iterator<Yielded, A, never>
 }
 
+/** For the result of a guard or a lookup. One that never returns anything could only refuse. */
+export type NotVoid<A> = [A] extends [never]
+  ? unknown
+  : 0 extends 1 & A
+    ? unknown
+    : [A] extends [void]
+      ? "it returns nothing, which admits nobody; end it with return true"
+      : unknown
+
 interface Named<Name extends string> {
   readonly key: `@distri/core/${Name},${string}`
 }

@@ -11,7 +11,7 @@ import type { PeerId } from "../transport/PeerId.ts"
 import * as Handshake from "./Handshake.ts"
 import { type Principal, identify, type Identity } from "./Access.ts"
 import type { Caller, Server } from "./Server.ts"
-import type { Proof } from "../transport/Proof.ts"
+import { type Proof, withClaim } from "../transport/Proof.ts"
 import * as Wire from "./Wire.ts"
 import {
   type Connection,
@@ -124,7 +124,7 @@ const handshakeAndServe = Effect.fnUntraced(function* (
   connectionId: number
 ) {
   const { cluster, node, server } = context
-  const proof = proofOf(connection)
+  const proven = proofOf(connection)
   const denyList = yield* CurrentDenyList
   // In a hello, `seen` is the database version that the sender has applied. It lets the receiver ignore a
   // stale entry for the sender on its deny list.
@@ -136,11 +136,11 @@ const handshakeAndServe = Effect.fnUntraced(function* (
       node,
       limits: server.connectionLimits,
       // Tells an anonymous caller (`Nothing`) that the reports list only the services that it may call.
-      ...(proof._tag === "Nothing" && { tellsPart: true }),
+      ...(proven._tag === "Nothing" && { tellsPart: true }),
       ...(ownAppliedVersion !== undefined && { seen: ownAppliedVersion })
     },
-    ({ node: claimedNode, seen }) => {
-      const identityOrReason = identify(proof, claimedNode)
+    ({ client, node: claimedNode, seen }) => {
+      const identityOrReason = identify(withClaim(proven, client), claimedNode)
       if (typeof identityOrReason === "string") return { reason: identityOrReason }
       const name = denyListName(identityOrReason)
       return name !== undefined && denyList.has(name, appliedVersionOf(identityOrReason, seen))
@@ -149,6 +149,7 @@ const handshakeAndServe = Effect.fnUntraced(function* (
     },
     context.refuseOld
   )
+  const proof = withClaim(proven, negotiated.remoteHello.client)
   const identity = identify(proof, negotiated.remoteHello.node)
   // Only narrows the type: a string is a reason for rejection, and the handshake has failed with it.
   if (typeof identity === "string") return

@@ -49,7 +49,7 @@ export const find = (services: ReadonlyMap<string, Service.Any>) => {
   )
   return {
     slotsByService,
-    parts: [{ services: [ThreadStats], collections: [], isPrivate: false, handlers }]
+    parts: [{ services: [ThreadStats], collections: [], handlers }]
   }
 }
 

@@ -31,6 +31,16 @@ export type Proof =
 export const local: Proof = { _tag: "Local" }
 
 /**
+ * Without a key, a caller may claim to be the client `name`, and then has the rights of that client key alone.
+ *
+ * @category constructors
+ */
+export const withClaim = (proof: Proof, name: string | undefined): Proof =>
+  proof._tag === "Local" && name !== undefined && isClientName(name)
+    ? { _tag: "Client", id: name.padEnd(43, "_") as PeerId, name }
+    : proof
+
+/**
  * Whether `name` is valid for a client key. `cloud` is reserved for the holder of the cloud key.
  *
  * @category predicates

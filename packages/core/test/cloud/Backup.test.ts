@@ -220,7 +220,7 @@ simulated("[BK6] a backup needs the cloud key, unless the node allows other call
           )
       )
     }, Effect.scoped)
-    assert.deepStrictEqual(yield* allowed({ database: "anyone" }), [
+    assert.deepStrictEqual(yield* allowed({ database: () => true }), [
       true,
       false,
       false,
@@ -230,9 +230,9 @@ simulated("[BK6] a backup needs the cloud key, unless the node allows other call
     assert.isFalse((yield* allowed({ database: "nodes" })).at(-1))
     assert.deepStrictEqual(
       yield* allowed({
-        backup: (caller) => ("name" in caller && caller.name === "cron" ? undefined : "no")
+        backup: (caller) => ("name" in caller && caller.name === "cron" ? true : "no")
       }),
-      [false, true, false, false, true]
+      [false, true, false, false, false]
     )
   }).pipe(withPlatform)
 )

@@ -8,7 +8,7 @@ import * as Option from "effect/Option"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
-import type { Client } from "../../src/client/Client.ts"
+import { Client } from "../../src/client/Client.ts"
 import { CloudNode, type CloudNodeOptions } from "../../src/cloud/CloudNode.ts"
 import * as Collection from "../../src/database/collection/Collection.ts"
 import * as ClientConnection from "../../src/rpc/ClientConnection.ts"
@@ -38,14 +38,14 @@ import { onPostgres } from "../../../harness/tags.ts"
 import { reportOf } from "./support.ts"
 
 const forShop = (caller: Identity) =>
-  caller._tag === "Client" && caller.name === "shop" ? undefined : "for the shop"
+  caller._tag === "Client" && caller.name === "shop" ? true : "for the shop"
 
 class Open extends Service.make("Open", { callers: "anyone" }) {}
 class Usual extends Service.make("Usual", {}) {}
 class Ruled extends Service.make("Ruled", { callers: forShop }) {}
 class ForNodes extends Service.make("ForNodes", { callers: "nodes" }) {}
 class ForCloud extends Service.make("ForCloud", {
-  callers: ({ _tag }) => (_tag === "Cloud" ? undefined : "for the cloud")
+  callers: ({ _tag }) => (_tag === "Cloud" ? true : "for the cloud")
 }) {}
 class Throws extends Service.make("Throws", {
   callers: () => {
@@ -56,13 +56,24 @@ class Throws extends Service.make("Throws", {
 class Promises extends Service.make("Promises", {
   callers: (async () => undefined) as never
 }) {}
+class Silent extends Service.make("Silent", { callers: (() => {}) as never }) {}
 class WhoAmI extends Service.make("WhoAmI", { success: Schema.String, callers: "anyone" }) {}
 
 class Notes extends Collection.make("notes", {
   document: Schema.Struct({ _id: Schema.String })
 }) {}
 
-const services = RpcGroup.make(Open, Usual, Ruled, ForNodes, ForCloud, Throws, Promises, WhoAmI)
+const services = RpcGroup.make(
+  Open,
+  Usual,
+  Ruled,
+  ForNodes,
+  ForCloud,
+  Throws,
+  Promises,
+  Silent,
+  WhoAmI
+)
 const done = () => Effect.void
 const Handlers = Layer.mergeAll(
   Open.toLayer(done),
@@ -73,6 +84,7 @@ const Handlers = Layer.mergeAll(
   ForCloud.toLayer(done),
   Throws.toLayer(done),
   Promises.toLayer(done),
+  Silent.toLayer(done),
   WhoAmI.toLayer(() => Effect.map(PeerIdentity, (identity) => JSON.stringify(identity)))
 )
 
@@ -151,13 +163,13 @@ describe("callers", () => {
       assert.deepStrictEqual(Object.fromEntries(answers), {
         node: [yes, yes, no, yes, yes, yes].join(" "),
         "holder of the cloud key": [yes, yes, no, no, no, yes].join(" "),
-        "client shop": [yes, yes, yes, no, no, yes].join(" "),
-        "client cloud": [yes, yes, no, no, no, yes].join(" "),
+        "client shop": [yes, yes, yes, no, no, no].join(" "),
+        "client cloud": [yes, yes, no, no, no, no].join(" "),
         "no certificate": [yes, no, no, no, no, no].join(" "),
         "client that says it is a node": [away, away, away, away, away, away].join(" "),
         "no certificate, and says it is a node": [away, away, away, away, away, away].join(" "),
-        local: [yes, yes, yes, no, no, yes].join(" "),
-        "local node": [yes, yes, yes, yes, yes, yes].join(" "),
+        local: [yes, yes, no, no, no, yes].join(" "),
+        "local node": [yes, yes, no, yes, yes, yes].join(" "),
         "refused client": [away, away, away, away, away, away].join(" ")
       })
     }).pipe(Effect.scoped, Effect.provide(Base))
@@ -165,21 +177,23 @@ describe("callers", () => {
 
   simulated.each([
     ["nodes", no, no, no, yes],
-    ["anyone", yes, yes, yes, yes],
-    [forShop, no, no, yes, no]
-  ] as const)("[SE2] restricts the database to %s, as configured", ([database, ...expected]) =>
-    Effect.gen(function* () {
-      yield* start({ database })
-      const asking = ["no certificate", "holder of the cloud key", "client shop", "node"] as const
-      const answers = yield* Effect.forEach(asking, (name) =>
-        asked(kinds[name], questions.database)
-      )
-      assert.deepStrictEqual(answers, [...expected])
-    }).pipe(Effect.scoped, Effect.provide(Base))
+    [undefined, no, yes, no, yes],
+    [forShop, no, yes, yes, yes]
+  ] as const)(
+    "[SE2] [AC8] restricts the database to %s, as configured",
+    ([database, ...expected]) =>
+      Effect.gen(function* () {
+        yield* start({ database })
+        const asking = ["no certificate", "holder of the cloud key", "client shop", "node"] as const
+        const answers = yield* Effect.forEach(asking, (name) =>
+          asked(kinds[name], questions.database)
+        )
+        assert.deepStrictEqual(answers, [...expected])
+      }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
   simulated.each([
-    [undefined, ["notes"]],
+    [() => true, ["notes"]],
     ["nodes", []]
   ] as const)("[SE2] with the database for %s Stats names %j to clients", ([database, expected]) =>
     Effect.gen(function* () {
@@ -203,11 +217,29 @@ describe("callers", () => {
       const logger = Logger.make(({ message }) => void lines.push(String(message)))
       yield* start().pipe(Effect.provide(Logger.layer([logger])))
       const client = yield* clientAs(keyOf("shop"))
-      for (const service of [Throws, Promises]) {
+      for (const service of [Throws, Promises, Silent]) {
         const error = yield* Effect.flip(client.call(service, undefined))
         assert.strictEqual(error._tag, "NotAuthorized")
         assert.notInclude(error.message, "secret")
         assert.include(lines.join("\n"), `the callers function of ${service._tag} failed`)
+      }
+    }).pipe(Effect.scoped, Effect.provide(Base))
+  )
+
+  simulated("[AC14] a client's name counts only without a key", () =>
+    Effect.gen(function* () {
+      yield* start()
+      for (const [proof, expected] of [
+        [local, yes],
+        [keyOf("web"), no],
+        [nothing, no]
+      ] as const) {
+        const layer = Client.layer({ seeds: [address(7401)], name: "shop" })
+        const answer = yield* Client.use(({ call }) => call(Ruled, undefined)).pipe(
+          Effect.match({ onSuccess: () => yes, onFailure: ({ _tag }) => _tag }),
+          Effect.provide(Layer.provide(layer, MemoryTransport.layerAs(proof)))
+        )
+        assert.strictEqual(answer, expected)
       }
     }).pipe(Effect.scoped, Effect.provide(Base))
   )

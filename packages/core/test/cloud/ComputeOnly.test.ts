@@ -100,19 +100,22 @@ onNetwork("[LM30] what cannot work is refused", function* ({ start }) {
   assert.equal(yield* roleOf(yield* start(7401, [], onDisk(7401))), "leader")
 })
 
-onNetwork("[LM31] it does not open the database of a closed cloud", function* ({ start }) {
-  yield* start(7401, [], { closed: true })
-  yield* start(7301, [7401], computeOnly)
-  const client = yield* startClient([7301])
-  const [read, there] = [{ collection: "a", id: "a" }, { node: address(7301) }]
-  assert.deepEqual(yield* client.call(Length, { text: "ab" }, there), { length: 2 })
-  assert.equal(yield* tagOf(client.call(GetDocument, read, there)), "ServiceNotFound")
-  assert.equal(yield* tagOf(client.call(GetDocument, read)), "NotAuthorized")
-  assert.equal(
-    yield* tagOf(Stream.runDrain(client.stream(TakeBackup, {}, there))),
-    "ServiceNotFound"
-  )
-})
+onNetwork(
+  "[LM31] it does not open the database that the others keep closed",
+  function* ({ start }) {
+    yield* start(7401, [], { database: "nodes" })
+    yield* start(7301, [7401], computeOnly)
+    const client = yield* startClient([7301])
+    const [read, there] = [{ collection: "a", id: "a" }, { node: address(7301) }]
+    assert.deepEqual(yield* client.call(Length, { text: "ab" }, there), { length: 2 })
+    assert.equal(yield* tagOf(client.call(GetDocument, read, there)), "ServiceNotFound")
+    assert.equal(yield* tagOf(client.call(GetDocument, read)), "NotAuthorized")
+    assert.equal(
+      yield* tagOf(Stream.runDrain(client.stream(TakeBackup, {}, there))),
+      "ServiceNotFound"
+    )
+  }
+)
 
 for (const collections of [[], [Items]])
   test(`[LM31] clients of an open cloud pass one with ${collections.length} collections by`, function* (cloud) {

@@ -39,7 +39,8 @@ const start = Effect.gen(function* () {
   })
   yield* CloudNode.layer(RpcGroup.make(Spin, Count), {
     listen: address(1),
-    collections: [Items]
+    collections: [Items],
+    database: () => true
   }).pipe(
     Layer.provide([Spin.toLayer(spin), Count.toLayer(() => db(Items).count())]),
     Layer.provide(Layer.succeed(Load, { ...(yield* Load), thread: () => ({ ...times }) })),

@@ -57,7 +57,7 @@ const startWithKey = (port = 7401, others: ReadonlyArray<number> = []) =>
     CloudNode.layer(RpcGroup.make(Note, Pay), {
       listen: address(port),
       seeds: others.map(address),
-      database: "anyone"
+      database: () => true
     }).pipe(Layer.provide(handlers), Layer.provide(MemoryTransport.layerAs(cloudKey)))
   )
 const create = { _tag: "CreateCollection", collection: "a" } as const

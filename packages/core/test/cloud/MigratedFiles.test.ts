@@ -13,12 +13,16 @@ import { MemoryBucket } from "../../src/storage/MemoryBucket.ts"
 import { StandIn } from "../../src/storage/Storage.ts"
 import { doc } from "../database/releases.ts"
 
-const Orgs = Collection.make("orgs", { document: doc({}) })
-const Old = Collection.make("scans", { document: doc({ org: Schema.String, image: StoredFile }) })
+const Orgs = Collection.make("orgs", { document: doc({}), open: true })
+const Old = Collection.make("scans", {
+  document: doc({ org: Schema.String, image: StoredFile }),
+  open: true
+})
 const Scans = Collection.make("scans", {
   document: doc({ org: Schema.String, file: StoredFile }),
   references: { org: { to: Orgs, onDelete: "cascade" } },
-  upgrades: [Collection.upgrade(Old.document, ({ image, org }) => ({ org, file: image }))]
+  upgrades: [Collection.upgrade(Old.document, ({ image, org }) => ({ org, file: image }))],
+  open: true
 })
 class Close extends Mutation.make("Close", { payload: Schema.String }) {}
 const closing = Close.toLayer((id) =>

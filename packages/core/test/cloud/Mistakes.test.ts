@@ -89,7 +89,7 @@ simulated.each<readonly [what: string, group: unknown, options: unknown, cure: s
   ["a host as the address for others", none, { listen, advertise: "a" }, "the port is missing"],
   ["port 0 for others", none, { listen, advertise: "a:0" }, "port 0 cannot be dialled"],
   ["an empty folder", none, { listen, data: "" }, '["data"]'],
-  ["a database for nobody it knows", none, { listen, database: "client" }, 'write "anyone"'],
+  ["a database for nobody it knows", none, { listen, database: "client" }, 'write "nodes"'],
   ["a text as capacity", none, { listen, capacity: "4" }, '["capacity"]'],
   ["no duration", none, { listen, drainTimeout: "3 sec" }, 'write it like "3 seconds"'],
   ["no handler", RpcGroup.make(Shout), { listen }, "provide Shout.toLayer("],

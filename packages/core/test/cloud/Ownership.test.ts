@@ -30,7 +30,7 @@ const put = (id: string, n: number, collection = "a"): UserOperation => ({
 })
 const create = { _tag: "CreateCollection", collection: "a" } as const
 
-const start = startNode(7401, [], { database: "anyone" }).pipe(
+const start = startNode(7401, [], { database: () => true }).pipe(
   Effect.provide(MemoryTransport.layerAs(cloudKey))
 )
 

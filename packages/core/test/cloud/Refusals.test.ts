@@ -70,7 +70,7 @@ describe("a refused client", () => {
           Transport.of({ ...transport, isProven: true })
         )
         const load = { eventLoopP99Ms: 0, heapRatio: 0 }
-        yield* startNode(7401).pipe(
+        yield* startNode(7401, [], { database: () => true }).pipe(
           Effect.provideServiceEffect(Transport, isProven),
           Effect.provide(MemoryTransport.layerAs(cloudKey)),
           Effect.provideService(Load, Load.of({ sample: Effect.sync(() => load), cores: 1 }))

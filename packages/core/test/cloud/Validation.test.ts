@@ -26,7 +26,7 @@ it.each<readonly [options: object, problem: string | undefined]>([
   [{ concurrency: Number.NaN }, 'a number from 1, or "cores"'],
   [{ callers: "client" }, 'write "anyone", "clients", "nodes"'],
   [{ access: "nodes" }, 'write callers: "anyone", "clients", "nodes"'],
-  [{ repeat: "keyed", concurrency: "cores", callers: () => undefined }, undefined]
+  [{ repeat: "keyed", concurrency: "cores", callers: () => true }, undefined]
 ])("a service with %o: %s", (options, problem) => {
   const own = RpcGroup.make(Service.make("Shout", options))
   const told = servicesIssue(own.requests, DatabaseServices.requests)

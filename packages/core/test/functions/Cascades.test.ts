@@ -217,11 +217,13 @@ for (const isDeleteFirst of [true, false])
 class Desks extends Collection.make("desks", {
   document: Schema.Struct({ _id, org: _id, place: Schema.Int, user: Schema.NullOr(_id) }),
   indexes: [{ name: "place", keys: ["place"], unique: true }],
-  references: { org: { to: Orgs, onDelete: "cascade" }, user: { to: "staff", onDelete: "clear" } }
+  references: { org: { to: Orgs, onDelete: "cascade" }, user: { to: "staff", onDelete: "clear" } },
+  open: true
 }) {}
 class Lamps extends Collection.make("lamps", {
   document: Schema.Struct({ _id, desk: _id }),
-  references: { desk: { to: Desks, onDelete: "cascade" } }
+  references: { desk: { to: Desks, onDelete: "cascade" } },
+  open: true
 }) {}
 const desks = db(Desks)
 const withDesks = { collections: [...collections, Desks, Lamps] }

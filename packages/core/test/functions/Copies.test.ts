@@ -27,7 +27,8 @@ const Thing = Schema.Struct({
 })
 class Things extends Collection.make("things", {
   document: Thing,
-  indexes: [{ name: "day", keys: ["day"] }]
+  indexes: [{ name: "day", keys: ["day"] }],
+  open: true
 }) {}
 const things = db(Things)
 
@@ -130,6 +131,7 @@ for (const [name, schema, wrap] of [
           runs++
           assert.deepStrictEqual([payload, yield* Me], [wrap(plain()), member()])
           scramble([payload, yield* Me])
+          return true
         }
         const handlers = Layer.merge(
           Change.toLayer(function* (payload) {

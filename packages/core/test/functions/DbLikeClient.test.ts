@@ -145,7 +145,7 @@ test("[FN29] db has each member and option of a client, or refuses it by name", 
 class Me extends User.make("Me", Schema.Struct({ id: Schema.String })) {}
 class Size extends Query.make("Size", { user: Me, payload: Schema.String, success: Schema.Int }) {}
 const size = Size.toLayer(
-  () => Effect.asVoid(items.find()),
+  () => Effect.as(items.find(), true),
   (id) =>
     Effect.map(db(Topics.Lists).get(id), (list) => Option.getOrUndefined(list)?.numbers.length ?? 0)
 )

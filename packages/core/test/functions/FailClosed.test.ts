@@ -3,7 +3,7 @@ import { assert, it } from "@effect/vitest"
 import { Cause, Effect, Exit, Layer, Logger, Option, Result, Schema, Stream } from "effect"
 import { RpcGroup, RpcMiddleware } from "effect/rpc"
 import { Client, db, Mutation, Query, Service } from "../../src/index.ts"
-import { judgeCaller } from "../../src/rpc/Access.ts"
+import { type Callers, judgeCaller } from "../../src/rpc/Access.ts"
 import { clientAs, cloudKey } from "../../../harness/callers.ts"
 import { append, Lists, Numbers, test as testTopics } from "./topics.ts"
 import { ada, Denied, Me, startNode, tagOf, test } from "./users.ts"
@@ -27,6 +27,12 @@ const slips: Cases = [
   [() => ({ then: () => {} }), "a promise"]
 ]
 const noes = [
+  undefined,
+  1,
+  "admin",
+  Option.some({}),
+  [{}],
+  { room: { _id: "a" }, isOwner: false },
   false,
   null,
   0,
@@ -47,16 +53,7 @@ const mistakes: Cases = [
   [() => "not a member", "a text like a reason to refuse"],
   [() => "closed", "the error that it declares"]
 ]
-const yeses = [
-  undefined,
-  true,
-  1,
-  "admin",
-  { _id: "a", banned: false },
-  Option.some({}),
-  [{}],
-  { room: { _id: "a" }, isOwner: false }
-]
+const yeses = [true, { _id: "a", banned: false }, Option.some({ _id: "a" })]
 
 /** Starts a node. `refuses` asserts that a call ends in a defect, and that the log says why. */
 const start = Effect.fnUntraced(function* (group: any, handlers: Layer.Layer<never>) {
@@ -248,11 +245,10 @@ test("[SE17] a limit whose key is no text or number refuses the call", function*
     yield* refuses(client.call(Try, at), `a string or a number, and returned ${what}`)
 })
 
-it("[SE17] a callers function that returns no reason and not undefined refuses, also without a key", () => {
+it("[SE17] [AC14] a callers function admits only by true, also without a key", () => {
   const identity = { _tag: "Anonymous" } as const
   const others: Cases = [
-    [() => true, "true"],
-    [() => false, "false"],
+    [() => undefined, "undefined"],
     [() => null, "null"],
     [() => Option.none(), "Option.none"]
   ]
@@ -263,8 +259,9 @@ it("[SE17] a callers function that returns no reason and not undefined refuses, 
       assert.include(reason, "is broken")
       assert.include(logged, `returned ${what}`)
     }
-  for (const rule of [() => "for the shop", () => assert.fail("no name")])
-    assert.isUndefined(judgeCaller(rule, { identity, isLocal: true }, () => {}))
+  const judge = (rule: Callers) => judgeCaller(rule, { identity, isLocal: true }, () => {})
+  for (const verdict of ["for the shop", "", false]) assert.isNotEmpty(judge(() => verdict))
+  assert.isUndefined(judge(({ _tag }) => _tag === "Cloud"))
 })
 
 test("a union that a call cannot carry names its service and the cure", function* () {

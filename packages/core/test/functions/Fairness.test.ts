@@ -82,13 +82,17 @@ const handlersOf = (onNode: (timeshare: Timeshare) => void) =>
       yield* Effect.orDie(put(id, (yield* countOf(id)) + 1))
     }),
     Look.toLayer(look),
-    Board.toLayer(() => Effect.void, look)
+    Board.toLayer(() => Effect.succeed(true), look)
   )
 
 const nowMs = Effect.map(Clock.monotonicTimeNanos, (nanos) => Number(nanos) / 1e6)
 
 const start = Effect.fnUntraced(function* (logs: Array<string>, timeshare: () => Timeshare) {
-  yield* (yield* makeNetwork).startAll([1], { log: { tick: 100 } })
+  yield* (yield* makeNetwork).startAll([1], {
+    log: { tick: 100 },
+    collections: [Items],
+    database: () => true
+  })
   const [client, other] = [yield* connect(), yield* connect()]
   yield* client.collection(Items).create
   yield* client.call(Spin, { ms: 0, reads: 0 }).pipe(as("first"))

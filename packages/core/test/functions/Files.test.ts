@@ -32,6 +32,7 @@ import {
   StoredFile,
   Upload
 } from "../../src/index.ts"
+import { rawOf } from "../../src/database/node/RawDatabase.ts"
 import { StandIn } from "../../src/storage/Storage.ts"
 import { IsSweptOnDemand, keepMs, start, test } from "./filesCloud.ts"
 
@@ -68,6 +69,7 @@ long(withBothSweepers)("[FI1] [FI2] a file stays exactly while a document has it
 
 long(withBothSweepers)("[RF3] a cascade frees the files of what it deletes", function* () {
   class Scans extends Collection.make("scans", {
+    open: true,
     document: Schema.Struct({ _id: Schema.String, album: Schema.String, file: StoredFile }),
     references: { album: { to: Albums, onDelete: "cascade" } }
   }) {}
@@ -82,6 +84,7 @@ long(withBothSweepers)("[RF3] a cascade frees the files of what it deletes", fun
 
 long(test)("[KP4] a bound frees the files of what it deletes", function* () {
   class Scans extends Collection.make("scans", {
+    open: true,
     document: Schema.Struct({ _id: Schema.String, file: StoredFile }),
     keep: { newest: 1, by: "_id" }
   }) {}
@@ -129,6 +132,7 @@ long(withBothSweepers)("[FI3] the writes of clients and migrations hold their fi
     "only a mutation can store a file by a filter"
   )
   const Later = Collection.make("albums", {
+    open: true,
     document: Schema.Struct({ _id: Schema.String, all: Schema.Array(StoredFile) }),
     upgrades: [
       Collection.upgrade(Albums.document, (old) => ({ all: old.photos.concat(old.cover ?? []) }))
@@ -258,9 +262,9 @@ withBothSweepers(
   }
 )
 
-test("[FI4] on a closed node, what the system has read is not its user's to attach", function* () {
+test("[FI4] what the system has read is not its user's to attach", function* () {
   const Open = Collection.make(Albums.collection, { document: Albums.document, open: true })
-  const { call, send } = yield* start({ closed: true, collections: [Open] })
+  const { call, send } = yield* start({ collections: [Open] })
   const file = yield* send("of ada")
   yield* call(Save, { _id: "a", photos: [file] })
   yield* fails(asBob(call(Found, { file, from: "a", isSystem: true })), "somebody else has")
@@ -341,7 +345,7 @@ withBothSweepers("[BK16] a restore that lacks a file changes nothing", function*
   const { albums, client, node, send, stay } = yield* start()
   yield* albums.add({ _id: "a", photos: [yield* send("stays")] })
   yield* albums.add({ _id: "b", photos: [yield* send("goes")] })
-  const { collections } = yield* Backup.read(Context.get(node, Database).backup)
+  const { collections } = yield* Backup.read(rawOf(Context.get(node, Database)).backup)
   const restore = (options: Backup.RestoreOptions) =>
     Backup.restore(client.documents, collections, options)
   yield* restore({ drop: true })
@@ -363,7 +367,7 @@ test("[BK16] a restore also needs a file whose id is inside a text, if the backu
   const _id = `see /files/${(yield* send("goes")).fileId}`
   yield* albums.add({ _id: `distri-${"0".repeat(36)} is no file`, photos: [] })
   yield* albums.add({ _id, photos: [] })
-  const { collections } = yield* Backup.read(Context.get(node, Database).backup)
+  const { collections } = yield* Backup.read(rawOf(Context.get(node, Database)).backup)
   const restore = Backup.restore(client.documents, collections, { drop: true })
   yield* Effect.andThen(restore, albums.delete(_id))
   yield* stay()

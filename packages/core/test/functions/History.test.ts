@@ -170,7 +170,7 @@ test(
   },
   {
     collections: [Notes, NoteHistory],
-    database: () => undefined,
+    database: () => true,
     layers: Layer.merge(
       Notes.rules(Me, { read: ofShop, write: ofShop }),
       NoteHistory.rules(Me, { read: ({ id }) => Effect.succeed({ tenant: id }) })

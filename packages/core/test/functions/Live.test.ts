@@ -208,7 +208,7 @@ describe("sharing", () => {
       return yield* Effect.as(caller.synced, seen).pipe(Effect.map((all) => all.flat()))
     })
     const no = "NotAuthorized"
-    assert.deepEqual(yield* seenBy(client), [[], "open", "guest", no])
+    assert.deepEqual(yield* seenBy(client), [[], no, "guest", no])
     for (const [proof, expected] of [
       [keyOf("gateway"), [[], no, "guest", no]],
       [keyOf("shop"), [[], "open", no, no]],

@@ -78,6 +78,15 @@ test("[FN12] a subscription that middleware has refused recovers", function* ({ 
   assert.deepEqual(seen, ["Denied", "in"])
 })
 
+test("[AC15] a subscription ends when its middleware refuses later", function* ({ client, probe }) {
+  const seen = yield* follow(client, Behind, "in")
+  yield* Effect.sleep("12 seconds")
+  assert.deepEqual(seen, ["in"])
+  probe.isClosed = true
+  yield* Effect.sleep("5 seconds")
+  assert.deepEqual(seen, ["in", "Denied"])
+})
+
 test(
   "[FN8] the results of a node stay within their budget",
   function* ({ client }) {

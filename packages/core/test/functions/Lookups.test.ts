@@ -121,7 +121,7 @@ onPostgres(test)("[AC1] a node that has not heard of a login does not refuse it"
 })
 
 test("[AC1] all lookups run, and only a plain yes admits", function* (takeLog) {
-  let value: unknown
+  let value: unknown = true
   const { call } = yield* start(
     Layer.mergeAll(
       lookup,
@@ -130,7 +130,8 @@ test("[AC1] all lookups run, and only a plain yes admits", function* (takeLog) {
     )
   )
   assert.deepEqual([yield* call(Look, hi), yield* call(Look, hi, "eve")], ["hi", refused])
-  for (value of [false, null, Option.none(), [], 0]) assert.equal(yield* call(Look, hi), refused)
+  for (value of [undefined, false, null, Option.none(), [], 0])
+    assert.equal(yield* call(Look, hi), refused)
   value = sessions.getOrFail("ada")
   assert.equal(yield* call(Look, hi), "ServiceFailed")
   assert.include(takeLog(), "the lookup of Me returned an Effect that was not yielded")

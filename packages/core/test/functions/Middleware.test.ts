@@ -44,7 +44,8 @@ const connect = Effect.flatMap(clientAs(cloudKey), (client) =>
 class Outer extends RpcMiddleware.Service<Outer>()("Outer") {}
 class Inner extends RpcMiddleware.Service<Inner>()("Inner") {}
 class Counters extends Collection.make("counters", {
-  document: Schema.Struct({ _id: Schema.String, count: Schema.Int })
+  document: Schema.Struct({ _id: Schema.String, count: Schema.Int }),
+  open: true
 }) {}
 
 test("[FN12] middleware gets the headers of calls and streams, provides services, and fails with its error", function* () {

@@ -37,7 +37,8 @@ class Inner extends Service.make("Inner", { ...text, callers: "nodes" }) {}
 class Open extends Service.make("Open", text) {}
 class Outer extends Service.make("Outer", { ...text, payload: Schema.String }) {}
 class Counters extends Collection.make("counters", {
-  document: Schema.Struct({ _id: Schema.String, count: Schema.Int })
+  document: Schema.Struct({ _id: Schema.String, count: Schema.Int }),
+  open: true
 }) {}
 
 const caller = PeerIdentity.useSync(({ _tag }) => _tag)

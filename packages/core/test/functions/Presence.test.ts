@@ -174,7 +174,7 @@ const start = Effect.fnUntraced(function* (presences: Array<Presence.Any | undef
     yield* Effect.provideContext(
       startNode(7401 + at, ports, {
         collections: [Sessions, Seats, Tickets],
-        database: () => undefined
+        database: () => true
       }),
       Context.add(yield* Layer.build(Layer.merge(policy, guard)), NodeServices, group as never)
     )

@@ -26,7 +26,8 @@ class Audit extends RpcMiddleware.Service<Audit>()("Audit") {}
 class Currency extends Context.Service<Currency, string>()("Currency") {}
 
 class Items extends Collection.make("items", {
-  document: Schema.Struct({ _id: Text, shelf: Text, count: Int })
+  document: Schema.Struct({ _id: Text, shelf: Text, count: Int }),
+  open: true
 }) {}
 const items = db(Items)
 
@@ -41,7 +42,7 @@ class Absent extends Query.make("Absent") {}
 
 const others = Layer.mergeAll(
   Total.toLayer(
-    () => Me.use(({ id }) => (id === "eve" ? new Denied() : Effect.void)),
+    () => Me.use(({ id }) => (id === "eve" ? new Denied() : Effect.succeed(true))),
     (shelf) =>
       Effect.map(
         items.aggregate({ filter: { shelf }, fields: { sum: { $sum: "count" } } }),
@@ -63,7 +64,8 @@ const start = Effect.fnUntraced(function* (ports: ReadonlyArray<number> = [7401]
   const node = (port: number) =>
     CloudNode.layer(RpcGroup.make(Read, Write), {
       listen: address(port),
-      seeds: ports.map(address)
+      seeds: ports.map(address),
+      database: () => true
     }).pipe(
       Layer.provide([Read.toLayer(handler), Write.toLayer(handler), others]),
       Layer.provide(Layer.succeed(Currency, "EUR")),
@@ -180,7 +182,7 @@ describe.each(["read", "write"] as const)("db, in a handler that may %s,", (kind
 
   test("gets copies, which it may change", function* ({ client, [kind]: call }) {
     const document = Schema.Struct({ _id: Text, tags: Schema.mutable(Schema.Array(Text)) })
-    const Notes = Collection.make("notes", { document })
+    const Notes = Collection.make("notes", { document, open: true })
     yield* client.collection(Notes).create
     yield* client.collection(Notes).add({ _id: "a", tags: ["x"] })
     const pop = Effect.map(db(Notes).getOrFail("a"), ({ tags }) => tags.pop())

@@ -329,7 +329,7 @@ test("[AC8] a client that the database refuses learns which option admits it", f
   const { client } = yield* start()
   const direct = client.collection(Tickets)
   for (const step of [direct.count(), direct.alter])
-    assert.include(yield* refusalOf(step), "their option database")
+    assert.include(yield* refusalOf(step), "the option database: (caller) =>")
 })
 
 const read = inOrgs
@@ -338,8 +338,7 @@ for (const [words, starting] of [
   ["write is for every kind", startWith(Tickets.rules(Me, { read, delete: read } as any))],
   ["the rule read of tickets is a generator", startWith(Tickets.rules(Me, { write: read } as any))],
   ["need a user", startWith((Tickets.rules as any)({ read }))],
-  ["tickets has rules, which this node lacks", startWith()],
-  ["skip the rules of tickets", start(undefined, { database: "clients" })]
+  ["tickets has rules, which this node lacks", start(lookup, { collections: [] })]
 ] as const)
   test(`[AC9] a slip is refused by name: ${words}`, function* (takeLog) {
     assert.include((yield* refusalOf(starting)) + takeLog(), words)

@@ -6,6 +6,7 @@ import { address, Base, startClient } from "../../../harness/cloud.ts"
 import { simulated } from "../../../harness/simulated.ts"
 import { Extension } from "../../src/cloud/Extension.ts"
 import { FileRecords, KeepFreeMs } from "../../src/database/node/internal/fileRecords.ts"
+import { rawOf } from "../../src/database/node/RawDatabase.ts"
 import { CloudNode, type CloudNodeOptions, Database } from "../../src/index.ts"
 import { MemoryBucket } from "../../src/storage/MemoryBucket.ts"
 import { StandIn } from "../../src/storage/Storage.ts"
@@ -40,6 +41,7 @@ export const start = Effect.fnUntraced(function* (options: Partial<CloudNodeOpti
   const node = yield* CloudNode.layer(Api, {
     listen: address(1),
     collections: [Albums],
+    database: () => true,
     ...options
   }).pipe(Layer.provide([handlers, isOnDemand ? exposeInternals : keepBriefly]), Layer.build)
   const client = yield* startClient([1], 1, options.cluster)
@@ -75,7 +77,7 @@ export const start = Effect.fnUntraced(function* (options: Partial<CloudNodeOpti
     assert.sameMembers(texts(), expected)
   })
   const send = (text: string) => client.upload(Send, { file: fileOf(text) })
-  const { documents } = Context.get(node, Database)
+  const { documents } = rawOf(Context.get(node, Database))
   return {
     albums: client.collection(Albums),
     call: client.call,

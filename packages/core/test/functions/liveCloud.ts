@@ -46,7 +46,8 @@ export class Items extends Collection.make("items", {
     count: Int,
     until: Schema.optionalKey(Schema.Date)
   }),
-  expires: "until"
+  expires: "until",
+  open: true
 }) {}
 const items = db(Items)
 
@@ -68,7 +69,7 @@ export class Behind extends Query.make("Behind", {
 }) {}
 export class ForShop extends Query.make("ForShop", {
   success: Text,
-  callers: (caller) => (caller._tag === "Client" && caller.name === "shop" ? undefined : "no shop")
+  callers: (caller) => (caller._tag === "Client" && caller.name === "shop" ? true : "no shop")
 }) {}
 export class Totals extends Query.make("Totals", { payload: Text, success: Int }) {}
 /** Takes the last tag out of its payload. */
@@ -134,10 +135,12 @@ const makeHandlers = (probe: Probe, clock: Clock.Clock) => {
     Guarded.toLayer(function* () {
       probe.runs.push("guard")
       if (Option.isNone(yield* items.get(`pass/${(yield* Me).id}`))) return yield* new Denied()
+      return true
     }, top),
     Count.toLayer(count),
     EvenCount.toLayer(function* ({ ms }) {
       if ((yield* count({ id: "door", ms })) % 2 === 1) return yield* new Denied()
+      return true
     }, count),
     Role.toLayer(() => Me.useSync(({ role }) => (probe.runs.push("role"), role))),
     Behind.toLayer(Effect.succeed),
@@ -160,7 +163,7 @@ export const connect = (ports: ReadonlyArray<number> = [1], warm = 1) =>
 
 const start = Effect.fnUntraced(function* (probe: Probe, { ports = [1], tick = 20 }: Options) {
   const network = yield* makeNetwork
-  const nodes = yield* network.startAll(ports, { log: { tick } })
+  const nodes = yield* network.startAll(ports, { log: { tick }, database: () => true })
   const client = yield* connect(ports)
   const stored = client.collection(Items)
   yield* stored.create

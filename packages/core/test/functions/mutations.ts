@@ -76,7 +76,7 @@ const start = Effect.fnUntraced(function* (
     Run.toLayer(handler),
     RunToo.toLayer(handler),
     Look.toLayer(handler),
-    Guarded.toLayer((at) => Effect.asVoid(handler(at)), handler)
+    Guarded.toLayer((at) => Effect.as(handler(at), true), handler)
   )
   const ports = [7401, 7402, 7403].slice(0, size)
   const network = yield* makeNetwork

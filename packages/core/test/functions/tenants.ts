@@ -24,11 +24,13 @@ export class Staff extends User.make("Staff", Struct({ id: Text })) {}
 
 export class Sessions extends Collection.make("sessions", {
   document: Struct({ _id: Text, until: optionalKey(Schema.Date) }),
-  expires: "until"
+  expires: "until",
+  open: true
 }) {}
 /** By user. */
 export class Seats extends Collection.make("seats", {
-  document: Struct({ _id: Text, orgs: Schema.Array(Text) })
+  document: Struct({ _id: Text, orgs: Schema.Array(Text) }),
+  open: true
 }) {}
 export const ticketOptions = {
   document: Struct({

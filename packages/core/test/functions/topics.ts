@@ -18,7 +18,8 @@ import { type Body, tagOf } from "./mutations.ts"
 export class Numbers extends Topic.make("Numbers", Schema.Int) {}
 
 export class Lists extends Collection.make("lists", {
-  document: Schema.Struct({ _id: Schema.String, numbers: Schema.Array(Schema.Int) })
+  document: Schema.Struct({ _id: Schema.String, numbers: Schema.Array(Schema.Int) }),
+  open: true
 }) {}
 
 /** Shows the order of commits, and a write that has committed twice. */

@@ -44,10 +44,11 @@ export const startNode = Effect.fnUntraced(function* <Rpcs extends Rpc.Any, A, E
   options: Partial<CloudNodeOptions> = {}
 ) {
   const scope = yield* Scope.fork(yield* Effect.scope)
-  const layer = CloudNode.layer(group, { listen: address(7401), ...options }).pipe(
-    Layer.provide(handlers),
-    Layer.provide(MemoryTransport.layerAs(cloudKey))
-  )
+  const layer = CloudNode.layer(group, {
+    listen: address(7401),
+    database: () => true,
+    ...options
+  }).pipe(Layer.provide(handlers), Layer.provide(MemoryTransport.layerAs(cloudKey)))
   const context = yield* Layer.buildWithScope(layer, scope)
   return { context, stop: Scope.close(scope, Exit.void) }
 })

@@ -132,7 +132,7 @@ it.live("[AC8] a gateway whose definition lacks the rules serves no document by 
   onMachine(
     Effect.gen(function* () {
       // This option admits the gateway to the database.
-      const { node, seeds, stored } = yield* start(1, { database: () => undefined })
+      const { node, seeds, stored } = yield* start(1, { database: () => true })
       yield* asSystem(stored.add({ _id: "t", org: "b", text: secret }))
       const Twin = Collection.make("tickets", { document: Tickets.document })
       const gateway = Gateway.layer({ listen: "127.0.0.1:0", collections: [Twin] })

@@ -142,7 +142,7 @@ const start = Effect.fnUntraced(function* (
   const seeds = yield* FreePorts.find(size)
   const storage = Layer.succeedContext(yield* Layer.build(Storage.layerMemory))
   // The option `database` admits the gateway.
-  const common = { seeds, storage, closed: true, leaveOnStop: false, database: () => undefined }
+  const common = { seeds, storage, leaveOnStop: false, database: () => true }
   const layerAt = (listen: string) =>
     CloudNode.layer(Api, { ...common, listen, collections: [Tickets, Copies], ...options })
   const [node] = yield* Effect.forEach(

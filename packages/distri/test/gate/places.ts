@@ -111,7 +111,7 @@ const Api = RpcGroup.make(Show, Look, Guard, Shared, Change, Plain, Callback, Ho
 export const app = (options: CloudNodeOptions<unknown>) =>
   workers.pipe(
     Layer.provide(ClusterDistri.layer({ keepFinished: "1 day" })),
-    Layer.provideMerge(CloudNode.layer(Api, { ...options, closed: true, collections: [Tickets] })),
+    Layer.provideMerge(CloudNode.layer(Api, { ...options, collections: [Tickets] })),
     Layer.provide(handlers)
   )
 

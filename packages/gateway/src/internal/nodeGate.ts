@@ -58,6 +58,6 @@ export const guarding = (gate: NodeGate, auth: Auth): Auth => ({
   askGate: gate.ask,
   denialReason: (user, permission) =>
     (permission.action === "read" || permission.action === "write") && gate.refuses(permission.name)
-      ? `the gateway cannot serve ${permission.name}, since that would skip its rules; expose a query or a mutation instead`
+      ? `the gateway cannot serve ${permission.name}, since that would skip its rules; expose a query or a mutation instead, or list it on the nodes with open: true`
       : auth.denialReason(user, permission)
 })

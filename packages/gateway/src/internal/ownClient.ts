@@ -49,7 +49,7 @@ const clientLayer = Effect.fnUntraced(function* (options: GatewayOptions) {
   const [collection] = options.collections ?? []
   if (collection !== undefined && own.database === "nodes")
     throw new TypeError(
-      `the gateway cannot serve the collection ${collection.collection}, since its node has database: "nodes"; expose a query or a mutation instead`
+      `the gateway cannot serve the collection ${collection.collection}, since its node has users or database: "nodes"; expose a query or a mutation instead, or give the node database: (caller) => caller._tag === "Cloud"`
     )
   const files = Option.getOrUndefined(yield* Effect.serviceOption(FileHost))
   return files ? Layer.merge(own.layer, Layer.succeed(OwnFiles, files)) : own.layer

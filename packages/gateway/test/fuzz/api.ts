@@ -18,7 +18,8 @@ export class Notes extends Collection.make("notes", {
     a: Schema.optionalKey(Schema.Json),
     due: Schema.optionalKey(Schema.Date),
     cents: Schema.optionalKey(Schema.BigIntFromString)
-  })
+  }),
+  open: true
 }) {}
 
 const echo = (name: string, schema: Schema.Top, sample: string) => ({

@@ -12,11 +12,13 @@ export class Draw extends Mutation.make("Draw", {
 
 /** The ids are generated, so a mutation that is applied twice leaves two documents. */
 export class Draws extends Collection.make("draws", {
-  document: Schema.Struct({ _id: Schema.String, call: Schema.Int, ...drawn })
+  document: Schema.Struct({ _id: Schema.String, call: Schema.Int, ...drawn }),
+  open: true
 }) {}
 
 export class Counters extends Collection.make("counters", {
-  document: Schema.Struct({ _id: Schema.String, count: Schema.Int })
+  document: Schema.Struct({ _id: Schema.String, count: Schema.Int }),
+  open: true
 }) {}
 
 export class Me extends User.make("Me", Schema.Struct({ id: Schema.String })) {}

@@ -20,6 +20,7 @@ const checkOptions = Options.checker<ConnectOptions>(
     seeds: Options.list,
     key: Options.text,
     cluster: Options.text,
+    name: Options.text,
     operator: Options.boolean,
     warm: Options.nonNegative,
     url: true,
@@ -35,7 +36,7 @@ const checkOptions = Options.checker<ConnectOptions>(
 
 /** The options of each kind of connection. */
 const kinds: ReadonlyArray<ReadonlyArray<keyof ConnectOptions>> = [
-  ["seeds", "key", "cluster", "operator", "warm"],
+  ["seeds", "key", "name", "cluster", "operator", "warm"],
   ["url", "token", "ordered"],
   ["layer"]
 ]

@@ -3,9 +3,13 @@ import { Effect, Layer, Schema } from "effect"
 import { Me, Post, Posts, Remove, Save, Saved } from "./api.ts"
 
 const { Int, String: Text } = Schema
-class Rows extends Collection.make("rows", { document: Schema.Struct({ _id: Text, n: Int }) }) {}
+class Rows extends Collection.make("rows", {
+  document: Schema.Struct({ _id: Text, n: Int }),
+  open: true
+}) {}
 class Notes extends Collection.make("notes", {
-  document: Schema.Struct({ _id: Text, user: Text, at: Int, text: Text })
+  document: Schema.Struct({ _id: Text, user: Text, at: Int, text: Text }),
+  open: true
 }) {}
 
 export const handlers = Layer.mergeAll(

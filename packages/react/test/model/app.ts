@@ -12,7 +12,8 @@ const ids = Schema.Array(Schema.Int)
 
 /** One for each user, and the `counter`, which counts by its length. */
 export class Lists extends Collection.make("lists", {
-  document: Schema.Struct({ _id: Schema.String, ids })
+  document: Schema.Struct({ _id: Schema.String, ids }),
+  open: true
 }) {}
 
 const write = {

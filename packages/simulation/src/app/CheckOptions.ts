@@ -71,7 +71,7 @@ export interface CheckOptions {
   readonly seeds?: number | ReadonlyArray<number> | undefined
   /** By name. Each must hold after every step, at the latest when consumers and workflows have caught up. */
   readonly invariants?: Readonly<Record<string, Invariant>> | undefined
-  /** The exposures that are meant: `{ Storefront: { shows: ["staff.name"] } }`. On a closed node, any other fails the check. */
+  /** The exposures that are meant: `{ Storefront: { shows: ["staff.name"] } }`. Any other fails the check. */
   readonly exposures?: Accepted | undefined
   /** Runs before the first call, to store what no service creates. A function runs once five users have signed up. */
   readonly setup?: Effect.Effect<unknown, unknown, Client | Database> | SetupAsUsers | undefined

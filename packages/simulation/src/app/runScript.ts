@@ -50,7 +50,7 @@ export interface Outcome {
   readonly coverage: Coverage.Coverage
   readonly finding?: Finding
   readonly access?: Access
-  /** On a closed node, one for each exposure that is not accepted. They end no run, so that it finds all. */
+  /** One for each exposure that is not accepted. They end no run, so that it finds all. */
   readonly exposed?: ReadonlyArray<Finding>
   readonly unmade?: Call | undefined
   /** What fails no check: a likely slip, or in a rehearsal what is wrong without the deploy too. */
@@ -168,7 +168,7 @@ class Run extends Director {
         const first =
           violations.find(({ rule }) => rule === "Stray") ?? this.violation ?? violations[0]
         const { access, sightings } = this.watch
-        const exposed = (this.isClosed ? sightings : []).map(({ steps, ...sighting }) =>
+        const exposed = sightings.map(({ steps, ...sighting }) =>
           this.findingOf({ rule: "Exposure", ...sighting }, steps)
         )
         return Effect.succeed(
@@ -185,10 +185,6 @@ class Run extends Director {
         )
       }
     )
-  }
-
-  private get isClosed(): boolean {
-    return this.world.nodes[0]!.cloud.options?.closed === true
   }
 
   private findingOf(
@@ -238,7 +234,7 @@ class Run extends Director {
   private readonly report = (violation: Violation): void => {
     const { detail, subject } = violation
     // Generated calls reuse their ids, and a handler that awaits a workflow has no typed error to catch for that.
-    if (reusesKey(violation) && !this.isClosed)
+    if (reusesKey(violation) && !latestHost(this.world)?.gate.options.hasUsers)
       return void this.sharedKeys.set(subject, detail.split("\n")[0]!)
     this.violation ??= violation
     this.world.recordViolation(violation.rule, violation.detail)

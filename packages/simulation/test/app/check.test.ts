@@ -194,7 +194,8 @@ describe("Sim.check", () => {
   it.effect("[SIM40] finds a stored document that does not fit", () =>
     Effect.gen(function* () {
       class Loose extends Collection.make("carts", {
-        document: Schema.Struct({ _id: Schema.String })
+        document: Schema.Struct({ _id: Schema.String }),
+        open: true
       }) {}
       const open = Open.toLayer(function* () {
         yield* db(Loose).add({})
@@ -207,7 +208,8 @@ describe("Sim.check", () => {
     Effect.gen(function* () {
       const owner = Schema.String.check(Schema.makeFilter(() => assert.fail("no owners")))
       class Strict extends Collection.make("carts", {
-        document: Schema.Struct({ _id: Schema.String, owner })
+        document: Schema.Struct({ _id: Schema.String, owner }),
+        open: true
       }) {}
       const open = Open.toLayer(function* () {
         yield* db(Carts).add({ owner: "ada", items: 0 })

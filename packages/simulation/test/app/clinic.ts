@@ -19,7 +19,8 @@ export class Refused extends Schema.TaggedError<Refused>()("Refused", { message:
 class Me extends User.make("Me", Struct({ id: Text })) {}
 
 const stored = <F extends Schema.Struct.Fields>(fields: F) => ({
-  document: Struct({ _id: Text, ...fields })
+  document: Struct({ _id: Text, ...fields }),
+  open: true
 })
 class Clinics extends Collection.make("clinics", stored({})) {}
 class Seats extends Collection.make(

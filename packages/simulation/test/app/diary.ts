@@ -34,7 +34,7 @@ const Entry = Struct({
 })
 const ofDay = Struct({ day: Schema.Date, tags: Tags })
 
-class Entries extends Collection.make("entries", { document: Entry }) {}
+class Entries extends Collection.make("entries", { document: Entry, open: true }) {}
 class Written extends Topic.make("Written", ofDay) {}
 
 class Write extends Mutation.make("Write", { payload: ofDay, success: Entry, user: Me }) {}

@@ -9,7 +9,8 @@ export class Me extends User.make("Me", Struct({ id: Text })) {}
 export class Missing extends Schema.TaggedError<Missing>()("Missing", {}) {}
 
 export class Carts extends Collection.make("carts", {
-  document: Struct({ _id: Text, owner: Text, items: Int })
+  document: Struct({ _id: Text, owner: Text, items: Int }),
+  open: true
 }) {}
 
 const ofCart = { payload: Struct({ cartId: Text.check(Schema.isNonEmpty()) }), error: Missing }

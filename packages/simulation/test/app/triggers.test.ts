@@ -55,7 +55,6 @@ const findingOf = (
   const app = (options: CloudNodeOptions) =>
     CloudNode.layer(RpcGroup.make(Post, Annotate, Remove), {
       ...options,
-      closed: true,
       collections: [Posts, Notes, Archive]
     }).pipe(Layer.provide([handlers, trigger]))
   return Effect.runPromise(runScript(app, {}, { seed: 1, nodes: 1, steps })).then(
@@ -95,7 +94,6 @@ const exposuresWith = async (filterFor: (id: string) => { readonly tenant?: stri
   const app = (options: CloudNodeOptions) =>
     CloudNode.layer(RpcGroup.make(Write, Earlier), {
       ...options,
-      closed: true,
       collections: [Diary, Changes]
     }).pipe(Layer.provide(layers))
   const calls = [

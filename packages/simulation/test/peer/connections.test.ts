@@ -24,7 +24,7 @@ class Greet extends Service.make("Greet", {
   payload: Schema.String,
   success: Schema.String,
   error: Rude,
-  callers: (caller) => (caller._tag === "Client" && caller.name === "eve" ? "not eve" : undefined)
+  callers: (caller) => (caller._tag === "Client" && caller.name === "eve" ? "not eve" : true)
 }) {}
 class SlowOnce extends Service.make("SlowOnce") {}
 class SlowPure extends Service.make("SlowPure", { repeat: "pure" }) {}

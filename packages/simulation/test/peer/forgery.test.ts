@@ -76,7 +76,7 @@ it.effect(
         [[], [], [], []]
       )
       yield* fails(
-        "CollectionNotFound",
+        "NotAuthorized",
         eve.as(Client.use(({ documents }) => documents.count("distri--grants")))
       )
       assert.strictEqual(yield* used, 1)

@@ -1,5 +1,6 @@
 /** Checks the options of a client and of its calls (OP1). */
 import * as Options from "../../Options.ts"
+import { isClientName } from "../../transport/Proof.ts"
 import type { CallOptions, Client, SendOptions } from "../Client.ts"
 
 export const checkLayerOptions = Options.checker<Parameters<typeof Client.layer>[0]>(
@@ -10,6 +11,9 @@ export const checkLayerOptions = Options.checker<Parameters<typeof Client.layer>
     warm: Options.nonNegative,
     timeCalls: Options.boolean,
     operator: Options.boolean,
+    name: (value) =>
+      (typeof value === "string" && isClientName(value)) ||
+      `the name of a client key, such as "web"`,
     placement: true
   },
   { synonyms: { ...Options.keySynonyms, nodes: "seeds", cloud: "cluster", clusterName: "cluster" } }

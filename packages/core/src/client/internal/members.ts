@@ -55,6 +55,7 @@ export const layer = <I, A>(
   const { cluster, placement = Placement.layer, seeds, timeCalls = false, warm = 2 } = options ?? {}
   const hello = {
     ...(cluster !== undefined && { cluster }),
+    ...(options?.name !== undefined && { client: options.name }),
     ...(options?.operator === true && { operator: true })
   }
   const poolLayer = Layer.unwrap(

@@ -42,7 +42,7 @@ const collectionsOf = ({ collections }: Options) =>
 export const partsFor = (options: Options): Array<NodePart> => {
   if (options.voter !== false) return []
   const handlers = ComputeOnly.toLayer(() => Effect.succeed(collectionsOf(options))) as never
-  return [{ services: [ComputeOnly], collections: [], isPrivate: false, handlers }]
+  return [{ services: [ComputeOnly], collections: [], handlers }]
 }
 
 /** Whether the node admits no client to the database, and lets the other nodes decide about them. */

@@ -12,10 +12,11 @@ import {
 } from "../../database/caller/Gate.ts"
 import { collectionsOf } from "../../database/caller/internal/gated.ts"
 import { DatabaseServices } from "../../database/node/DatabaseServices.ts"
-import { ruledIn } from "../../rpc/Policy.ts"
+import { providedIn, ruledIn } from "../../rpc/Policy.ts"
 import * as Service from "../../rpc/Service.ts"
 import type { CloudNodeOptions } from "../CloudNode.ts"
 import { GateService } from "../GateService.ts"
+import * as NodePart from "../NodePart.ts"
 
 type Services = ReadonlyMap<string, Rpc.Any>
 
@@ -23,26 +24,31 @@ const hasUser = (service: Rpc.Any) => Service.optionsOf(service as Service.Any).
 
 /** `guarded`: the built-in services that may show or change documents. */
 export const make = (
-  { closed = false, collections: given = [] }: CloudNodeOptions,
+  { collections: given = [] }: CloudNodeOptions,
   offered: Services,
   guarded: Services,
   context: Context.Context<never>
 ): Gate => {
   const ruled = ruledIn(context)
+  const hasUsers =
+    providedIn(context).length > 0 ||
+    [...offered.values()].some(hasUser) ||
+    NodePart.provided().some((part) => part.hasUsers)
   // JavaScript may give one collection without a list.
   const collections = [given].flat()
   for (const { collection, needsNoRules: open } of collections) {
     if (open && ruled.has(collection))
       throw new TypeError(`${collection} has rules, and so is not open; remove its option open`)
-    if (closed && !open && !ruled.has(collection))
-      throw new TypeError(`this node is closed, and ${collection} has no rules; ${decideCure}`)
+    if (hasUsers && !open && !ruled.has(collection))
+      throw new TypeError(
+        `this node denies by default, and ${collection} has no rules; ${decideCure}`
+      )
   }
   return new Gate({
-    isClosed: closed,
+    hasUsers,
     ruled,
     open: collections.flatMap(({ collection, needsNoRules }) => (needsNoRules ? [collection] : [])),
-    listed: closed ? new Set(collections.map(({ collection }) => collection)) : undefined,
-    hasUsers: closed || ruled.size > 0 || [...offered.values()].some(hasUser),
+    listed: hasUsers ? new Set(collections.map(({ collection }) => collection)) : undefined,
     warn: (message) => void Effect.runForkWith(context)(Effect.logWarning(message)),
     usedBy: (name, request) => {
       const service = DatabaseServices.requests.get(name) as Service.Any | undefined
@@ -61,7 +67,7 @@ const gateway = { name: "a gateway", isBackground: false }
 export const serve = (gate: Gate) =>
   GateService.toLayer(({ collections }) =>
     Effect.succeed({
-      isClosed: gate.options.isClosed,
+      isClosed: gate.options.hasUsers,
       refused: collections.filter(
         (collection) => gate.decide({ collection }, "direct", undefined, gateway) !== "all"
       )

@@ -36,7 +36,6 @@ export const findInNodeOptions = Options.issueFinder<CloudNodeOptions>(
       Options.duration(value) === true ||
       `a duration such as "1 hour", or false`,
     drainTimeout: true,
-    closed: Options.boolean,
     database: true,
     backup: true,
     storage: true,
@@ -68,6 +67,7 @@ export const findInNodeOptions = Options.issueFinder<CloudNodeOptions>(
       directory: "data",
       folder: "data",
       dbLimits: "databaseLimits",
+      closed: "remove it, because a node with users always denies by default",
       computeOnly: "write voter: false",
       migrate: "migrateAfter",
       shutdownTimeout: "drainTimeout",

@@ -58,9 +58,9 @@ export const offeredIssue = (
     // Without `callers`, `access` decides which callers are admitted. Unchecked, a mistake such as
     // `access: "nodes"` would admit all clients.
     if (!accessKinds.includes(access))
-      return `${name} has access "${String(access)}", which is not valid; write callers: "anyone", "clients", "nodes", or a function that returns a reason to reject`
+      return `${name} has access "${String(access)}", which is not valid; write callers: "anyone", "clients", "nodes", or a function that returns true to admit`
     if (!isCallers(callers))
-      return `${name} has callers "${String(callers)}"; write "anyone", "clients", "nodes", or a function that returns a reason to reject`
+      return `${name} has callers "${String(callers)}"; write "anyone", "clients", "nodes", or a function that returns true to admit`
     if (!repeatValues.includes(repeat))
       return `${name} has repeat "${repeat}", and may have one of ${repeatValues.join(", ")}`
     if (concurrency !== "cores" && !(concurrency > 0))
@@ -99,6 +99,16 @@ const OptionalCallers = Schema.Unknown.check(
   )
 ).pipe(Schema.optional)
 
+const OptionalDatabase = Schema.Unknown.check(
+  Schema.makeFilter(
+    (given) =>
+      given === undefined ||
+      given === "nodes" ||
+      typeof given === "function" ||
+      `write "nodes", or name who may use all documents: (caller) => caller._tag === "Client" && caller.name === "web"`
+  )
+).pipe(Schema.optional)
+
 const OptionalLimit = Schema.optional(Schema.Int.check(Schema.isGreaterThan(0)))
 
 /**
@@ -128,7 +138,7 @@ const CheckedOptions = Schema.Struct({
       maxScanned: OptionalLimit
     })
   ),
-  database: OptionalCallers,
+  database: OptionalDatabase,
   backup: OptionalCallers,
   restore: Schema.optional(Schema.NonEmptyString),
   // These three are declared only for the filter below.

@@ -28,15 +28,14 @@ export interface Use {
 }
 
 export interface Options {
-  readonly isClosed: boolean
+  /** Whether the node has rules, a lookup, accounts or a service with a user. It then denies by default (AC10). */
+  readonly hasUsers: boolean
   /** The collections for which the node has rules. */
   readonly ruled: ReadonlySet<string>
   /** Those that the node lists as `open`. */
   readonly open: Iterable<string>
-  /** All that a closed node lists. It creates only those with their indexes. */
+  /** All that a node with users lists. It creates only those with their indexes. */
   readonly listed?: ReadonlySet<string> | undefined
-  /** Whether the node is closed, or has rules or a service with a user. If not, it has nobody to keep apart. */
-  readonly hasUsers: boolean
   readonly warn: (message: string) => void
   /** The collections that a call would use. Undefined for a service that gives no access to documents. */
   readonly usedBy: (service: string, request: CallRequest) => Effect.Effect<Used> | undefined
@@ -76,7 +75,7 @@ export class Gate {
 
   /** Whether it may refuse anything. If not, clients and databases need not ask. */
   get isGuarding(): boolean {
-    return this.options.isClosed || this.options.ruled.size > 0
+    return this.options.hasUsers
   }
 
   /** Whether `decide` lets any actor use the whole collection, without a warning. */
@@ -92,29 +91,24 @@ export class Gate {
     actor: Actor | undefined,
     place: Place
   ): Decision {
-    const { isClosed, listed, ruled } = this.options
+    const { hasUsers, listed, ruled } = this.options
     if (door === "db" && listed?.has(collection) === false && isOfProgram(collection))
-      this.warnOnce(`listed ${collection}`, () => isUnlisted(place, collection))
-    if (actor?._tag === "System") return "all"
+      this.#warnUnlisted(place, collection)
+    if (!hasUsers || actor?._tag === "System") return "all"
     if (!ruled.has(collection)) {
       if (needsNoRules || this.#open.has(collection) || isOfDistri(collection)) return "all"
-      if (isClosed) return undecided(place, collection)
-      if (door === "db") this.warnOnce(collection, () => lacksDecision(place, collection))
-      return "all"
-    }
-    if (door !== "db" && place.isBackground && !isClosed) {
-      this.warnOnce(`${collection} ${place.name}`, () => skipsRules(place, collection))
-      return "all"
+      return undecided(place, collection)
     }
     if (actor === undefined) return lacksUser(place, collection, door)
     return door === "direct" ? cannotBeRuled(place, collection) : "ruled"
   }
 
-  /** For a place at which it matters whether the node is closed. */
-  warnOnce(subject: string, message: () => string): void {
-    if (!this.options.hasUsers || this.#warned.has(subject)) return
-    this.#warned.add(subject)
-    this.options.warn(message())
+  #warnUnlisted({ name }: Place, collection: string): void {
+    if (this.#warned.has(collection)) return
+    this.#warned.add(collection)
+    this.options.warn(
+      `${name} uses ${collection}, which is not in the option collections, so a new cloud would lack its indexes; list it there`
+    )
   }
 }
 
@@ -122,7 +116,6 @@ export class Gate {
 export const CurrentGate = Context.Reference("@distri/core/Gate", {
   defaultValue: () =>
     new Gate({
-      isClosed: false,
       ruled: new Set(),
       open: [],
       hasUsers: false,
@@ -137,9 +130,6 @@ const isOfDistri = (collection: string) =>
 
 const isOfProgram = (collection: string) => !/^(auth|distri)-/.test(collection)
 
-const isUnlisted = ({ name }: Place, collection: string) =>
-  `${name} uses ${collection}, which is not in the option collections, so a new cloud would lack its indexes; list it there`
-
 const widen = "or wrap the code in asSystem(...) if it may use all documents"
 
 export const decideCure =
@@ -148,22 +138,16 @@ export const decideCure =
 const undecided = ({ name }: Place, collection: string) => {
   if (collection === anyCollection)
     return new Error(
-      `${name} calls a built-in service that shows or changes the data of all users; on a closed node, wrap that in asSystem(...)`
+      `${name} calls a built-in service that shows or changes the data of all users; wrap that in asSystem(...)`
     )
   // Those of accounts must never be open.
   const cure = collection.startsWith("auth-")
     ? "add its rules(...) to the handlers"
     : `${decideCure}, and list it in collections`
   return new Error(
-    `${name} uses ${collection}, which has no rules on this closed node; ${cure}; ${widen}`
+    `${name} uses ${collection}, which has no rules, and a node with users denies by default; ${cure}; ${widen}`
   )
 }
-
-const lacksDecision = ({ name }: Place, collection: string) =>
-  `${name} uses ${collection}, which has no rules, so nothing keeps its users apart; ${decideCure}. A node with closed: true demands that`
-
-const skipsRules = ({ name }: Place, collection: string) =>
-  `${name} uses ${collection} through a client or a database, and so skips its rules; use db in transact under Me.as(user), ${widen}. A node with closed: true demands that`
 
 /** `kind` is the key of the user who acts, if code has named one. */
 export const lacksUser = ({ name }: Place, collection: string, door: Door, kind?: string) => {

@@ -16,7 +16,6 @@ import * as Verdict from "../../Verdict.ts"
 import { DbRead } from "../DbRead.ts"
 import { toHandler } from "../internal/definition.ts"
 import { type Restriction, restrictionOf } from "./restriction.ts"
-import { admits } from "./yes.ts"
 
 export type Kind = "read" | "write"
 
@@ -43,7 +42,7 @@ export const nameOf = ({ key }: User.Any): string => key.slice("User/".length)
 /** Those of each node. */
 export const byGate = new WeakMap<Gate, Policies>()
 
-export const make = (node: Context.Context<never>, confine: Confine, gate: Gate): Policies => {
+export const make = (node: Context.Context<never>, confine: Confine): Policies => {
   const policies = new Map<string, UserPolicy>()
   for (const provided of Policy.providedIn(node)) {
     const user = User.requiredOf(provided.user) ?? provided.user
@@ -57,7 +56,7 @@ export const make = (node: Context.Context<never>, confine: Confine, gate: Gate)
     }
     policies.set(user.key, policy)
     const prepare = preparer(provided, user, confine)
-    if (name === undefined) policy.lookups.push(lookupOf(provided, user, prepare, gate))
+    if (name === undefined) policy.lookups.push(lookupOf(provided, user, prepare))
     else if (!policy.rules.has(name)) policy.rules.set(name, rulesOf(provided, user, prepare))
     else throw new TypeError(`${name} has two sets of rules for ${nameOf(user)}; join them by $or`)
   }
@@ -104,17 +103,14 @@ const preparer =
 const lookupOf = (
   { body }: Policy.Provided,
   definition: User.Any,
-  prepare: Prepare,
-  gate: Gate
+  prepare: Prepare
 ): Evaluate<void> => {
   const who = `the lookup of ${nameOf(definition)}`
   const run = prepare(body, who, sessionEnded)
   const judge = (value: unknown) => {
     const slip = Verdict.slipOf(value)
     if (slip !== undefined) return Effect.die(Verdict.errorOf(who, slip))
-    return Verdict.refusalOf(value) === undefined && admits(gate, who, value)
-      ? Effect.void
-      : deny(sessionEnded)
+    return Verdict.isYes(value) ? Effect.void : deny(sessionEnded)
   }
   return (user, reader) => Effect.flatMap(run(user, reader), judge)
 }

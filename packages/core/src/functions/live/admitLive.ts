@@ -33,7 +33,11 @@ import type { Job } from "./liveRunner.ts"
 import { Queries } from "../queries/runQuery.ts"
 
 /** Runs in the fiber of the stream's handler, whose caller it checks. Fails with the reply. */
-export type Admit = (message: Subscribe) => Effect.Effect<Jobs<Job>, Outcome>
+export type Admit = (message: Subscribe, isRecheck: boolean) => Effect.Effect<Jobs<Job>, Outcome>
+
+/** Whether a later check of a subscription may have another answer than the first (AC15). */
+export const needsRechecks = (service: Service.Any): boolean =>
+  service.middlewares.size > 0 || typeof Service.optionsOf(service).callers === "function"
 
 class Refused {
   readonly error: RpcError
@@ -65,14 +69,18 @@ export const make = Effect.fnUntraced(function* (
       ...Tracing.rpcAttributes(service._tag, undefined, "query"),
       "distri.node": node
     }
-    const traced = (message: Subscribe) => {
-      const parent = hasTracer && Tracing.fromTraceparent(message.traceparent ?? "")
+    const traced = (message: Subscribe, isRecheck: boolean) => {
+      const parent = hasTracer && !isRecheck && Tracing.fromTraceparent(message.traceparent ?? "")
       return parent
-        ? Effect.withSpan(check(message), service._tag, { parent, kind: "server", attributes })
-        : check(message)
+        ? Effect.withSpan(check(message, false), service._tag, {
+            parent,
+            kind: "server",
+            attributes
+          })
+        : check(message, isRecheck)
     }
-    byName.set(service._tag, (message) =>
-      Effect.catchCause(traced(message), (cause) => {
+    byName.set(service._tag, (message, isRecheck) =>
+      Effect.catchCause(traced(message, isRecheck), (cause) => {
         const [reason] = cause.reasons
         const { headers, payload, user } = message
         const subject = { service: service._tag, headers, user, payloadJson: payload }
@@ -83,8 +91,8 @@ export const make = Effect.fnUntraced(function* (
       })
     )
   }
-  const admit: Admit = (message) =>
-    byName.get(message.query)?.(message) ??
+  const admit: Admit = (message, isRecheck) =>
+    byName.get(message.query)?.(message, isRecheck) ??
     Effect.fail(refusal(new ServiceNotFound({ service: message.query, offered: [] })))
   return admit
 })
@@ -92,7 +100,9 @@ export const make = Effect.fnUntraced(function* (
 const checker = (service: Service.Any, definition: Definition, context: Context.Context<never>) => {
   const { _tag: name, middlewares, payloadSchema } = service
   const options = Service.optionsOf(service)
-  const intercept = Intercept.make(service, context, refuse)
+  const [first, later] = [false, true].map((isRecheck) =>
+    Intercept.make(service, context, refuse, isRecheck)
+  )
   const jobsOf = makeJobsOf(definition)
   const invalid = (issue: string) => refuse(new InvalidPayload({ service: name, issue }))
   const logDefect = (defect: unknown) =>
@@ -100,7 +110,8 @@ const checker = (service: Service.Any, definition: Definition, context: Context.
       Effect.logError(`the callers function of ${name} failed`, defect)
     )
 
-  return Effect.fnUntraced(function* (message: Subscribe) {
+  return Effect.fnUntraced(function* (message: Subscribe, isRecheck: boolean) {
+    const intercept = isRecheck ? later : first
     const identity = yield* PeerIdentity
     const request = {
       ...(yield* CurrentRequest),

@@ -16,7 +16,7 @@ import { Overloaded, TooManyCalls } from "../../rpc/RpcError.ts"
 import type * as Service from "../../rpc/Service.ts"
 import { LiveOutbox } from "../LiveOutbox.ts"
 import { LiveService, refusal, type Request, type Subscribe } from "../protocol/LiveService.ts"
-import { Group, type Member } from "../pure/Subscribers.ts"
+import { Group, type Jobs, type Member } from "../pure/Subscribers.ts"
 import * as AdmitLive from "./admitLive.ts"
 import { LiveLimits } from "./liveLimits.ts"
 import { makeOutcomeOf } from "./liveOutcome.ts"
@@ -27,11 +27,16 @@ import { Queries } from "../queries/runQuery.ts"
 /** A request can have thousands of subscriptions. The event loop runs after each such time. */
 const burstSliceMs = 5
 
+/** The time between two runs of a subscription's middleware and `callers` function. */
+const recheckMs = 5000
+
 /** What the streams of one node share. */
 interface Shared {
   readonly host: FunctionHost
   readonly limits: LiveLimits
   readonly admit: AdmitLive.Admit
+  /** The names of the queries whose subscriptions are admitted again and again. */
+  readonly rechecked: ReadonlySet<string>
   readonly runs: LiveRuns.LiveRuns
   readonly failWhenBehind: Freshness.FailWhenBehind
   streams: number
@@ -56,6 +61,7 @@ export const serveLive = Effect.fnUntraced(function* (
     host,
     limits,
     admit: yield* AdmitLive.make(queries, node, outcomeOf),
+    rechecked: new Set(queries.filter(AdmitLive.needsRechecks).map(({ _tag }) => _tag)),
     runs: yield* LiveRuns.make(host, outcomeOf, instruments),
     failWhenBehind: yield* Freshness.make(host.stateFor, "its live queries move to another node"),
     streams: 0,
@@ -117,7 +123,7 @@ const serveStream = Effect.fnUntraced(function* (shared: Shared, requests: Strea
 interface Subscription {
   readonly bytes: number
   readonly party: string | undefined
-  /** While its middleware runs. */
+  /** While its middleware runs, or is to run again. */
   admission: Fiber.Fiber<void> | undefined
   member: Member<Job> | undefined
 }
@@ -143,7 +149,7 @@ const count = (shared: Shared, { bytes, party }: Subscription, sign: 1 | -1) => 
 
 /** The subscriptions of one stream. */
 const makeSubscriptions = (shared: Shared, outbox: LiveOutbox, caller: Principal) => {
-  const { admit, byteShares, countShares, limits, runs } = shared
+  const { admit, byteShares, countShares, limits, rechecked, runs } = shared
   const subscriptions = new Map<number, Subscription>()
   /** Those that have members. */
   const groups = new Map<number, Group<Job>>()
@@ -178,17 +184,27 @@ const makeSubscriptions = (shared: Shared, outbox: LiveOutbox, caller: Principal
     const subscription: Subscription = { bytes, party, admission: undefined, member: undefined }
     subscriptions.set(id, subscription)
     count(shared, subscription, 1)
-    const admission = Effect.map(Effect.result(admit(message)), (jobs) => {
-      subscription.admission = undefined
-      if (subscriptions.get(id) !== subscription) return
-      if (jobs._tag === "Failure") {
-        unsubscribe(id)
-        return outbox.end(id, jobs.failure)
-      }
+    const payer = party ?? partyOfCaller(caller.identity)
+    let admittedAs: string | undefined
+    const join = (jobs: Jobs<Job>) => {
+      // A middleware may provide another user than before.
+      const { key } = jobs.guard ?? jobs.handler("")
+      if (subscriptions.get(id) !== subscription || key === admittedAs) return
+      admittedAs = key
+      if (subscription.member !== undefined) runs.leave(subscription.member)
       const group = groupOf(message.group)
       groups.set(group.id, group)
-      const payer = party ?? partyOfCaller(caller.identity)
-      subscription.member = runs.join(group, id, payer, jobs.success)
+      subscription.member = runs.join(group, id, payer, jobs)
+    }
+    const check = (isRecheck: boolean) => Effect.map(admit(message, isRecheck), join)
+    const checks = rechecked.has(message.query)
+      ? Effect.andThen(check(false), Effect.forever(Effect.delay(check(true), recheckMs)))
+      : check(false)
+    const admission = Effect.map(Effect.result(checks), (result) => {
+      subscription.admission = undefined
+      if (result._tag === "Success" || subscriptions.get(id) !== subscription) return
+      unsubscribe(id)
+      outbox.end(id, result.failure)
     })
     // In a fiber, so that slow middleware delays no other subscription (FN14).
     return Effect.map(Effect.forkChild(admission, { startImmediately: true }), (fiber) => {

@@ -23,7 +23,7 @@ const streamCheckMs = 1000
 
 export const userCheck =
   ({ host, offered, policies }: Queries["Service"]): UserCheck =>
-  (service) => {
+  (service, isRecheck) => {
     const { kind, user } = Service.optionsOf(service)
     // The built-in services have the option `database`.
     if (user === undefined && !offered.has(service._tag)) return undefined
@@ -31,7 +31,7 @@ export const userCheck =
     if (kind !== undefined && service.middlewares.size === 0) return undefined
     // A middleware may answer in the place of a query. A mutation must first look for the outcome of its key.
     const looksUp = kind !== "mutation" && Boolean(user && policies.get(user.key)?.lookups.length)
-    if (!looksUp) return host.gate.isGuarding ? asCaller(service, "due") : undefined
+    if (!looksUp || isRecheck) return host.gate.isGuarding ? asCaller(service, "due") : undefined
     const acting = asCaller(service, "passed")
     return (handler) => afterLookup(host, policies, service, acting(handler))
   }

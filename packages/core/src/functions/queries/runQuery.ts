@@ -5,7 +5,6 @@ import * as Effect from "effect/Effect"
 import { equals } from "effect/Equal"
 import * as Random from "effect/Random"
 import type { State } from "@distri/store/state/State"
-import type { Gate } from "../../database/caller/Gate.ts"
 import { Database } from "../../database/node/Database.ts"
 import type { FunctionHost } from "../../database/node/FunctionHost.ts"
 import { inQuery, Isolation } from "../../database/caller/internal/isolation.ts"
@@ -18,7 +17,6 @@ import * as Service from "../../rpc/Service.ts"
 import * as Tracing from "../../rpc/Tracing.ts"
 import { UserActor } from "../access/actors.ts"
 import * as Policies from "../access/policies.ts"
-import { admits } from "../access/yes.ts"
 import { DbRead } from "../DbRead.ts"
 import { type Definition, definitionKey, Runner, type Serve } from "../internal/definition.ts"
 import { fresh, type FreshUser, freshUser } from "../access/fresh.ts"
@@ -46,23 +44,17 @@ const timeless = (context: Context.Context<never>) =>
     Context.add(Random.Random, withoutRandom)
   )
 
-const withChecks = (
-  definition: Definition,
-  context: Context.Context<never>,
-  gate: Gate
-): Definition => {
+const withChecks = (definition: Definition, context: Context.Context<never>): Definition => {
   const { guard, handler, service } = definition
   // A program may build its node where a user is provided. No run may take that one for its own.
   const { user } = Service.optionsOf(service)
-  const who = `the guard of ${service._tag.replace(/\/guard$/, "")}`
-  const isYes = (value: unknown) => admits(gate, who, value)
   return {
     ...definition,
     context: user ? Context.omit(user)(context) : context,
     guard:
       guard &&
       ((payload) =>
-        withYes(service, withoutSkips(guard(payload)) as Effect.Effect<unknown, unknown>, isYes)),
+        withYes(service, withoutSkips(guard(payload)) as Effect.Effect<unknown, unknown>)),
     handler: (payload) => withoutSlip(service, "the handler", handler(payload))
   }
 }
@@ -105,9 +97,9 @@ export class Queries extends Context.Service<Queries, NodeQueries>()(
       if (recorded === undefined || Service.optionsOf(recorded.service).kind !== "query") continue
       const name = recorded.service._tag
       const context = Context.get(ofNode, WatchQuery)(confine(recorded.context, name), name)
-      definitions.set(key, withChecks(recorded, context, host.gate))
+      definitions.set(key, withChecks(recorded, context))
     }
-    queries.policies = Policies.make(ofNode, confine, host.gate)
+    queries.policies = Policies.make(ofNode, confine)
     Policies.requireLookups(queries.policies, offered.values())
     return queries
   })

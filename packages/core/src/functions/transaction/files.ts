@@ -65,6 +65,6 @@ const stepsOf = (tx: Transaction): Attach.Steps => ({
 const hasFiles = ({ collections }: State): boolean =>
   Tree.get(collections, FileRecords.collection) !== undefined
 
-/** On a closed node, a user may not attach what the calling fiber reads as the system. */
+/** A user may not attach what the calling fiber reads as the system. */
 const mayAttachResults = ({ options }: Gate): boolean =>
-  !options.isClosed || Fiber.getCurrent()!.getRef(Acting)?._tag !== "System"
+  !options.hasUsers || Fiber.getCurrent()!.getRef(Acting)?._tag !== "System"

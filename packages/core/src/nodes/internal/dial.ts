@@ -44,7 +44,7 @@ const isMismatch = (error: OpenError): boolean =>
 
 /** Returns the function that connects to an address. Concurrent callers share one dial. */
 export const makeDial = Effect.fnUntraced(function* (
-  hello: Pick<Hello, "cluster" | "node" | "operator">,
+  hello: Pick<Hello, "client" | "cluster" | "node" | "operator">,
   book: AddressBook,
   nowMs: () => number,
   oldRelease: Deferred.Deferred<Unreachable>
@@ -163,7 +163,7 @@ const makeDisconnect = Effect.fnUntraced(function* (book: AddressBook, nowMs: ()
 
 /** Returns the function that opens one connection, feeds its reports to the NodeTable, and watches it. */
 const makeOpen = Effect.fnUntraced(function* (
-  hello: Pick<Hello, "cluster" | "node" | "operator">,
+  hello: Pick<Hello, "client" | "cluster" | "node" | "operator">,
   book: AddressBook,
   nowMs: () => number
 ) {

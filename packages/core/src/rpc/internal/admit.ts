@@ -202,4 +202,4 @@ const toRpcError = (
 const isOfDatabase = ({ options }: Endpoint) =>
   options.access === "database" && callersOf(options) === "clients"
 
-const closedDatabase = `the database is for the nodes and the operator only; an application calls a query or a mutation. Give the command line the cloud key in DISTRI_KEY, and a script also Client.layer({ operator: true }). To admit a client key, give the nodes a function as their option database`
+export const closedDatabase = `this caller may not use the database directly; an application calls a query or a mutation. Give the command line the cloud key in DISTRI_KEY, and a script also Client.layer({ operator: true }). To let the client key web use all documents, give the nodes the option database: (caller) => caller._tag === "Client" && caller.name === "web"`

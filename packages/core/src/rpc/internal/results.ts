@@ -31,17 +31,13 @@ export const slipOf = (service: Service.Any, value: unknown): Verdict.No | undef
 export const withoutSlip = (service: Service.Any, role: string, run: Run): Run =>
   Effect.flatMapEager(run, (value) => orDie(service, role, value, slipOf(service, value)))
 
-/** Ends `guard` unless its result is a yes: a no with a denial, and a mistake with a defect. `admits` has the last word. */
-export const withYes = (
-  service: Service.Any,
-  guard: Run,
-  admits: (value: unknown) => boolean
-): Run =>
+/** Ends `guard` unless its result is a yes: a no with a denial, and a mistake with a defect. */
+export const withYes = (service: Service.Any, guard: Run): Run =>
   Effect.flatMapEager(guard, (value) => {
     const no = Verdict.refusalOf(value) ?? plainErrorOf(service, value) ?? reasonOf(value)
-    if (no === undefined && !admits(value))
+    if (no === undefined && !Verdict.isYes(value))
       return deny(
-        "a guard does not admit this call, since it has returned neither true nor a document"
+        "a guard does not admit this call, since it has returned neither true nor a document; to admit, return true"
       )
     return Verdict.isPlainNo(no)
       ? deny("a guard does not admit this call")

@@ -44,9 +44,8 @@ export class Rights {
     { self: this },
     function* (this: Rights, usage: Usage, located: Located) {
       const { collection, document } = located
-      const { isClosed, ruled } = this.host.gate.options
+      const { ruled } = this.host.gate.options
       if (!ruled.has(collection)) {
-        if (!isClosed) return true
         // `open` trusts every handler, and so says nothing about a tenant's documents.
         if (!collection.startsWith("auth-")) {
           const audience = this.links.audienceOf(this.caller.user as never, document)

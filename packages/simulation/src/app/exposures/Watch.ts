@@ -118,13 +118,12 @@ export class Watch {
     ) {
       const host = this.parts.host()!
       const { exposed, services } = this.parts.node().cloud
-      const { isClosed, ruled } = host.gate.options
       // What is no service of the node is a route.
       const hasCaller =
         Service.optionsOf(request.service).user !== undefined ||
         !services!.has(request.service._tag) ||
         (exposed?.has(request.service._tag) ?? true)
-      if (!hasCaller || (ruled.size === 0 && !isClosed)) return yield* calling
+      if (!hasCaller || !host.gate.options.hasUsers) return yield* calling
       const lists = { uses: [], passedOn: [], controls: [], dependences: [] }
       const trace: Trace = { request, before: host.current(), ...lists }
       const flow = (this.tracer.current = this.begin(trace))

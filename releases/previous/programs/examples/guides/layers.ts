@@ -11,8 +11,7 @@ export const node = (options: CloudNodeOptions) => {
   const cloudNode = CloudNode.layer(RpcGroup.make(OpenTicket), {
     ...options,
     cluster: "support",
-    collections: [Tickets],
-    closed: true
+    collections: [Tickets]
   })
   return remind.pipe(
     Layer.provideMerge(ClusterDistri.layer({ keepFinished: "7 days" })),

@@ -45,7 +45,6 @@ export const partsFor = (
 const partOf = (services: NodePart["services"], handlers: Layer.Any): NodePart => ({
   services,
   collections: [],
-  isPrivate: false,
   handlers: handlers as never
 })
 

@@ -23,7 +23,7 @@ export const partsFor = (
   if (bounded.length === 0) return []
   bounded.forEach(checkBound)
   const handlers = Layer.unwrap(start(bounded, node)) as never
-  return [{ services: [ListBounds, ApplyBound], collections: [], isPrivate: false, handlers }]
+  return [{ services: [ListBounds, ApplyBound], collections: [], handlers }]
 }
 
 const declaredBy = ({ declaredBound }: Any) => Bounds.describeBound(declaredBound!)

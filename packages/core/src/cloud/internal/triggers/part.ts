@@ -16,7 +16,7 @@ export const partsFor = (triggers: Triggers, node: string): Array<NodePart> => {
   if (triggers.all.length === 0) return []
   for (const { history, source } of triggers.all) if (history) checkHistory(history, source)
   const handlers = Layer.unwrap(start(triggers, node)) as never
-  return [{ services: [ListTriggers], collections: [], isPrivate: false, handlers }]
+  return [{ services: [ListTriggers], collections: [], handlers }]
 }
 
 const start = Effect.fnUntraced(function* (triggers: Triggers, node: string) {

@@ -1,4 +1,4 @@
-/** What a closed node refuses, and of what another warns. `distri/test/gate` has every door at every place. */
+/** What a node with users refuses. `distri/test/gate` has every door at every place. */
 import { assert } from "@effect/vitest"
 import { Effect, Layer, Option, Schema } from "effect"
 import { builtInServices } from "../../src/cloud/internal/builtInServices.ts"
@@ -24,28 +24,28 @@ class Drafts extends Collection.make("drafts", { document }) {}
 class Plans extends Collection.make("plans", { document, open: true }) {}
 
 const rules = Layer.merge(lookup, Tickets.rules(Me, { read: inOrgs }))
-const closed = { closed: true, collections: [Tickets, Plans] }
+const listed = { collections: [Sessions, Seats, Tickets, Plans] }
 const hi = Effect.succeed("hi")
 const direct = (name: string) => Client.use(({ documents }) => documents.count(name))
-const times = (log: string, words: string) => log.split(words).length - 1
 
-test("[AC10] a closed node does not start with a collection that is undecided", function* () {
+test("[AC10] a node with users does not start with a collection that is undecided", function* () {
   for (const [options, words] of [
-    [{ closed: true, collections: [Tickets, Drafts] }, "drafts has no rules; add its rules"],
+    [{ collections: [Tickets, Drafts] }, "drafts has no rules; add its rules"],
     [{ collections: [Collection.make("tickets", { document, open: true })] }, "is not open"],
-    [{ ...closed, database: "clients" }, "would let them skip"]
+    [{ database: "clients" }, "name who may use all documents"],
+    [{ closed: true }, "remove it"]
   ] as const)
     assert.include(yield* refusalOf(Effect.scoped(start(rules, options))), words)
 })
 
 test("[AC10] it refuses one that it does not list, to all but the system", function* (takeLog) {
-  const { call } = yield* start(rules, closed)
+  const { call } = yield* start(rules, listed)
   for (const [service, step] of [
     [Look, db(Drafts).count()],
-    [PlainOpen, direct(Seats.collection)]
+    [PlainOpen, Effect.orElseSucceed(direct(Drafts.collection), () => 0)]
   ] as const) {
     assert.equal(yield* call(service, step), "ServiceFailed")
-    assert.include(takeLog(), "which has no rules on this closed node")
+    assert.include(takeLog(), "a node with users denies by default")
     assert.isNumber(yield* call(service, asSystem(step as Step)))
   }
   assert.deepEqual(
@@ -54,48 +54,26 @@ test("[AC10] it refuses one that it does not list, to all but the system", funct
   )
 })
 
-test("[AC10] another node warns once of a collection that is undecided", function* (takeLog) {
-  const { call } = yield* start(rules)
-  const counts = Effect.all([db(Drafts).count(), db(Plans).count()])
-  for (const _ of [1, 2]) assert.deepEqual(yield* call(Look, counts), [0, 0])
-  const log = takeLog()
-  assert.deepEqual(
-    [
-      times(log, "Look uses drafts, which has no rules"),
-      times(log, "plans"),
-      times(log, Sessions.collection)
-    ],
-    [1, 0, 0]
+test("[AC10] [SE15] a guard or lookup admits only by true or a document", function* () {
+  let [ofGuard, ofLookup]: Array<unknown> = [true, true]
+  const policy = Layer.merge(
+    rules,
+    Me.toLayer(() => Effect.succeed(ofLookup))
   )
+  const { call } = yield* start(policy, { guard: () => Effect.succeed(ofGuard) })
+  const found = { _id: "a" }
+  for (const [values, expected] of [
+    [[true, found, Option.some(found)], "hi"],
+    [[undefined, 1, [found], Option.some(undefined), { id: "ada" }], "NotAuthorized"],
+    [[false, null, Option.none()], "NotAuthorized"]
+  ] as const)
+    for (const value of values)
+      for ([ofGuard, ofLookup] of [
+        [value, true],
+        [true, value]
+      ])
+        assert.equal(yield* call(Guarded, hi), expected, JSON.stringify([ofGuard, ofLookup]))
 })
-
-for (const [options, others] of [
-  [closed, "NotAuthorized"],
-  [{}, "hi"]
-] as const)
-  test(`[AC10] [SE15] a guard or lookup that returns no plain yes gives ${others}`, function* (takeLog) {
-    let [ofGuard, ofLookup]: Array<unknown> = [true, true]
-    const policy = Layer.merge(
-      rules,
-      Me.toLayer(() => Effect.succeed(ofLookup))
-    )
-    const { call } = yield* start(policy, { ...options, guard: () => Effect.succeed(ofGuard) })
-    const found = { _id: "a" }
-    for (const [values, expected] of [
-      [[true, found, Option.some(found)], "hi"],
-      [[undefined, 1, [found], Option.some(undefined), { id: "ada" }], others],
-      [[false, null, Option.none()], "NotAuthorized"]
-    ] as const)
-      for (const value of values)
-        for ([ofGuard, ofLookup] of [
-          [value, true],
-          [true, value]
-        ])
-          assert.equal(yield* call(Guarded, hi), expected, JSON.stringify([ofGuard, ofLookup]))
-    const log = takeLog()
-    for (const who of ["the guard of Guarded", "the lookup of Me"])
-      assert.equal(times(log, `${who} has returned`), 1)
-  })
 
 /** They give no access to documents, or run queries. Any other built-in service has to be among `guardedServices`. */
 const ungated = [
@@ -113,7 +91,7 @@ const ungated = [
 ]
 
 test("[AC8] a handler reaches no built-in service past the gate", function* (takeLog) {
-  const { call, client } = yield* start(rules, closed)
+  const { call, client } = yield* start(rules, listed)
   const { services } = yield* client.call(StatsService, undefined)
   const offered = services.map(({ name }) => name).filter((name) => name.startsWith("distri/"))
   const reached: Array<string> = []
