@@ -25,6 +25,7 @@ export const app = App.make({
   node: { engine: await loadEngine(process.env["CONDUIT_POSTGRES"]) },
   gateway: {
     authenticate: users.tokens.authenticate,
+    user: Api.Me,
     errors,
     docs: { title: "Conduit" }
   }

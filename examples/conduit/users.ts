@@ -19,6 +19,9 @@ const byId = ({ id }: { readonly id: string }) =>
     () => new Api.Unauthorized({ field: "token", text: "is invalid" })
   )
 
+/** Each login has a token, so each is a `Session` too. */
+export const sessionLookup = Api.Session.toLayer(() => Effect.succeed(true))
+
 /** The caller's document. */
 export const myself = Api.Me.use(byId)
 

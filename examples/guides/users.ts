@@ -1,4 +1,4 @@
-import { db, Mutation, Query, User } from "distri"
+import { Collection, db, Mutation, Query, User } from "distri"
 import { App } from "distri/app"
 import { Option, Schema } from "effect"
 import { Messages } from "./shop.ts"
@@ -22,9 +22,17 @@ const greeting = Greeting.toLayer(function* () {
   return `Hi, ${me.value.id}`
 })
 
+class Employees extends Collection.make("employees", {
+  document: Schema.Struct({ _id: Schema.String })
+}) {}
+
+class Staff extends User.make("Staff", Schema.Struct({ id: Schema.String })) {}
+
+const isStaff = Staff.toLayer(({ id }) => db(Employees).getOrFail(id))
+
 export const app = App.make({
   name: "board",
   api: [Post, Greeting],
-  collections: [Messages],
-  handlers: [post, greeting]
+  collections: [Messages, Employees],
+  handlers: [post, greeting, isStaff]
 })

@@ -76,8 +76,7 @@ const Login = Schema.Struct({
   id: Id,
   sessionId: Id,
   name: Schema.String,
-  email: Schema.String,
-  emailVerified: Schema.Boolean
+  email: Schema.String
 })
 
 export class Me extends User.make("Me", Login, { trust: ["gateway"] }) {}

@@ -19,7 +19,7 @@ const provider = {
 const singleSignOn = genericOAuth({ config: discoveryUrl ? [{ ...provider, discoveryUrl }] : [] })
 
 export const auth = BetterAuth.make(Me, {
-  emailAndPassword: { enabled: true, requireEmailVerification: true },
-  emailVerification: { autoSignInAfterVerification: true, sendOnSignIn: true },
+  emailAndPassword: { enabled: true },
+  emailVerification: { autoSignInAfterVerification: true },
   plugins: [apiKeys, singleSignOn]
 })

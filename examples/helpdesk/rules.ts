@@ -51,8 +51,7 @@ export const rules = [
   Invitations.rules(Me, {
     *read(me) {
       const sent = yield* owner(me)
-      const received = me.emailVerified ? [{ email: me.email }] : []
-      return { $or: [sent, ...received] }
+      return { $or: [sent, { email: me.email }] }
     },
     write: owner
   }),

@@ -26,6 +26,7 @@ import { Load } from "@distri/core/rpc/Load"
 import { StandIn } from "@distri/core/storage/Storage"
 import { Gateway, type GatewayOptions } from "@distri/gateway"
 import type { User } from "@distri/gateway/GatewayOptions"
+import { checkExposed } from "@distri/gateway/Http"
 import * as Context from "effect/Context"
 import { SecureRandom } from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
@@ -130,6 +131,8 @@ const nodeLayer = (
   caller: Caller
 ) => {
   const { accounts, name, node, work } = given
+  // So that a test without the gateway fails too.
+  checkExposed(parts.exposed, { ...given.gateway, accounts })
   tellSimulator(factsOf(given, parts))
   const own = {
     ...node,

@@ -115,6 +115,20 @@ describe("an App", () => {
     }).pipe(Effect.provide(TestCloud.layer(app)))
   )
 
+  it.live("[GW79] fails in a test if a login would pass as another type of user", () => {
+    const Person = Schema.Struct({ id: Schema.String })
+    const Report = Query.make("Report", { user: User.make("Staff", Person) })
+    const staffOnly = App.make({
+      api: [Report],
+      handlers: [Report.toLayer(() => Effect.void)],
+      gateway: { authenticate: () => Effect.undefined, user: User.make("Me", Person) }
+    })
+    const starting = Effect.scoped(Layer.build(TestCloud.layer(staffOnly)))
+    return Effect.map(Effect.exit(starting), (exit) =>
+      assert.include(String(exit), "Staff.toLayer(")
+    )
+  })
+
   it.live("[FA9] lists the time of a job under the user as whom it acts", () => {
     class Owner extends User.make("Owner", Schema.Struct({ id: Schema.String })) {}
     const work = Effect.sync(() => {

@@ -300,6 +300,7 @@ it.each<[object, RegExp, Schema.Struct.Fields?]>([
   [{ plugins: [{ id: "bearer" }] }, /remove the plugin/],
   [{ rateLimit: { storage: "memory" } }, /share their counts/],
   [{ advanced: { database: { generateId: "serial" } } }, /is a string/],
+  [{ emailAndPassword: { enabled: true, revokeSessionsOnPasswordReset: false } }, /always ends/],
   [{ advanced: { ipAddress: { ipAddressHeaders: [] } } }, /trustProxy/],
   [{}, /needs its session/, {}],
   [{}, /may have no "image"/, { sessionId: Schema.String, image: Schema.String }],

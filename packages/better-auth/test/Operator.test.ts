@@ -223,7 +223,7 @@ test(
     const ended = yield* Effect.scoped(
       Effect.gen(function* () {
         const ada = (yield* borrowUser(operator, user, "Who")) as typeof Me.Service
-        assert.hasAllKeys(ada, ["id", "sessionId", "email"])
+        assert.hasAllKeys(ada, ["id", "sessionId"])
         assert.equal(yield* sessions, 2)
         assert.lengthOf((yield* send("/list-sessions", undefined, login)).json, 1)
         assert.lengthOf((yield* call(Users.DescribeUser, { user })).sessions, 1)

@@ -1,9 +1,11 @@
 /** A program with accounts, and a visitor of its gateway. */
 import {
+  asSystem,
   Client,
   CloudNode,
   type CloudNodeOptions,
   Database,
+  db,
   type Load,
   MemoryTransport,
   Query,
@@ -22,21 +24,30 @@ import { RpcGroup } from "effect/rpc"
 import { hash } from "node:crypto"
 import { inspect } from "node:util"
 import { vi } from "vitest"
+import type { BetterAuth } from "../src/index.ts"
 
 export class Me extends User.make(
   "Me",
-  Schema.Struct({ id: Schema.String, sessionId: Schema.String, email: Schema.String })
+  Schema.Struct({
+    id: Schema.String,
+    sessionId: Schema.String,
+    email: Schema.optional(Schema.String)
+  })
 ) {}
 export class Who extends Query.make("Who", { user: Me, success: Schema.String }) {}
 
-const who = Who.toLayer(function* () {
-  return (yield* Me).email
-})
+type Auth = Accounts & { readonly layer: Layer.Layer<never>; readonly collections: any }
 
-type Auth = Accounts & { readonly layer: Layer.Layer<never> }
+/** `Me` has only a verified address, so this reads the stored one. */
+const whoOf = ({ collections }: Auth) =>
+  Who.toLayer(function* () {
+    const users: BetterAuth.BetterAuth<BetterAuth.Login, {}>["collections"]["user"] =
+      collections.user
+    return (yield* Effect.orDie(asSystem(db(users).getOrFail((yield* Me).id)))).email
+  })
 
 export const app = (auth: Auth) => (options: CloudNodeOptions) =>
-  CloudNode.layer(RpcGroup.make(Who), options).pipe(Layer.provide([auth.layer, who]))
+  CloudNode.layer(RpcGroup.make(Who), options).pipe(Layer.provide([auth.layer, whoOf(auth)]))
 
 export const password = "correct horse battery"
 

@@ -45,7 +45,7 @@ export interface ServeOptions {
  * - `DISTRI_TRUST_PROXY`: the default of the gateway's `trustProxy`: a number, or addresses with commas.
  * - `DISTRI_ROLE`: `node` or `gateway` runs only that part. A gateway alone is a client of `DISTRI_NODES`.
  * - `DASHBOARD_TOKEN`: with it, the node of an `App` serves the dashboard, whose login asks for this token.
- * - `DISTRI_DASHBOARD`: where that listens. Default: as for `DISTRI_HTTP`, with port 7300.
+ * - `DISTRI_DASHBOARD`: where that listens. Default `127.0.0.1:7300`, because it has no TLS.
  * - `DASHBOARD_ALLOW`: `calls` or `edits` sets its option `allowCalls` or `allowEdits`. Default: it is read-only.
  *
  * @category running
@@ -75,7 +75,8 @@ const run = Effect.fnUntraced(function* (options: ServeOptions, onReady: OnReady
   if (!["both", "gateway", "node"].includes(role))
     return yield* refusal("DISTRI_ROLE", `"${role}" is no role; write node or gateway, or unset it`)
   const { seeds } = DistriNode.clientSettings()
-  const listen = yield* addressOf("DISTRI_HTTP", 8080, seeds)
+  const isLocal = seeds.every((seed) => Address.isLoopback(seed as Address.Address))
+  const listen = yield* addressOf("DISTRI_HTTP", isLocal ? "127.0.0.1:8080" : "0.0.0.0:8080")
   const proxies = yield* trustedProxies
   const startGateway = (layer: ReturnType<ServeOptions["gateway"]>) =>
     Effect.map(Effect.provideService(buildGateway(layer), TrustProxy, proxies), onReady)
@@ -123,7 +124,7 @@ const startDashboard = Effect.fnUntraced(function* (seeds: ReadonlyArray<string>
   const token = process.env.DASHBOARD_TOKEN
   // `distri dev` has its own.
   if (!token || process.env.DISTRI_UNDER_DEV) return
-  const listen = yield* addressOf("DISTRI_DASHBOARD", 7300, seeds)
+  const listen = yield* addressOf("DISTRI_DASHBOARD", "127.0.0.1:7300")
   const allow = process.env.DASHBOARD_ALLOW || undefined
   if (![undefined, "calls", "edits"].includes(allow))
     return yield* refusal(
@@ -138,13 +139,11 @@ const startDashboard = Effect.fnUntraced(function* (seeds: ReadonlyArray<string>
   yield* Effect.logInfo(`the dashboard listens on ${url}`)
 })
 
-const addressOf = (variable: string, port: number, seeds: ReadonlyArray<string>) => {
-  const isLocal = seeds.every((seed) => Address.isLoopback(seed as Address.Address))
-  const address = process.env[variable] || `${isLocal ? "127.0.0.1" : "0.0.0.0"}:${port}`
-  return Effect.mapError(Effect.fromResult(Address.parse(address)), ({ message }) =>
-    refusal(variable, message)
+const addressOf = (variable: string, fallback: string) =>
+  Effect.mapError(
+    Effect.fromResult(Address.parse(process.env[variable] || fallback)),
+    ({ message }) => refusal(variable, message)
   )
-}
 
 const trustedProxies = Effect.suspend(() => {
   const text = process.env.DISTRI_TRUST_PROXY?.trim()

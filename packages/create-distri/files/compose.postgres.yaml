@@ -16,6 +16,10 @@ services:
       DISTRI_SELF: app:7400
       DISTRI_KEY: /run/secrets/cloud.key
       DISTRI_ENGINE: postgres://distri:${POSTGRES_PASSWORD:?see DEPLOYING.md}@postgres/distri?sslmode=disable
+      # These are the container's interfaces. "ports" publishes the dashboard only on 127.0.0.1.
+      DISTRI_DASHBOARD: ${DISTRI_DASHBOARD:-0.0.0.0:7300}
+      # A reverse proxy on this machine connects from Docker's network.
+      DISTRI_TRUST_PROXY: ${DISTRI_TRUST_PROXY:-172.16.0.0/12}
       # A bucket survives this machine. For a trial, /storage uses the volume below.
       DISTRI_STORAGE: ${DISTRI_STORAGE:?name a bucket in .env; see DEPLOYING.md}
     secrets: [cloud.key]

@@ -42,7 +42,7 @@ export interface DashboardOptions extends Pick<GatewayOptions, "hosts" | "tls"> 
   readonly listen?: string | undefined
   /**
    * The secret that the login asks for: at least 16 random characters. Required if the cloud has a cloud
-   * key, if `listen` is not a loopback address, or if `hosts` is set.
+   * key, if `listen` is not a loopback address, if `hosts` is set, or behind a proxy.
    */
   readonly token?: string | undefined
   /**
@@ -139,14 +139,15 @@ const make = Effect.fnUntraced(function* (options: DashboardOptions) {
     ...workRoutes(client, allowed),
     ...(supervisor ? [faultRoute(supervisor), resizeRoute(supervisor)] : [])
   ]
-  const url = yield* Http.serve(routes, {
+  const server: GatewayOptions = {
     listen,
     hosts,
     tls,
     authenticate: trimmedToken === undefined ? "anyone" : tokenAuthenticator(trimmedToken),
     drainTimeout: "2 seconds",
     limits: { bodyBytesMax: 16 * 1024 * 1024, streamsMax: 64, requestsMax: 512 }
-  }).pipe(
+  }
+  const url = yield* Http.serve(routes, server, trimmedToken ? undefined : proxyRefusal).pipe(
     // The HTTP server is the gateway's, so its error text names the gateway.
     Effect.catchTag("ListenFailed", ({ detail, reason }) =>
       Effect.fail(
@@ -156,6 +157,11 @@ const make = Effect.fnUntraced(function* (options: DashboardOptions) {
   )
   return Dashboard.of({ url })
 })
+
+const proxyRefusal = new Http.Problem(
+  403,
+  "a proxy has forwarded this request, so the dashboard needs the option token"
+)
 
 /** Returns why the dashboard must not start with this token, or without one. */
 const findTokenIssue = (token: string | undefined, isExposed: boolean, hasCloudKey: boolean) => {

@@ -41,6 +41,20 @@ test("[DA4] a dashboard that needs a token does not start without a good one", f
     assert.include((yield* Effect.flip(start)).message, message)
 })
 
+test("[GW80] a dashboard without a token refuses a forwarded request", function* () {
+  const client = yield* startNode
+  const token = "0123456789abcdef"
+  const headers = { "x-forwarded-for": "192.0.2.1", authorization: `Bearer ${token}` }
+  for (const [options, status] of [
+    [{}, 403],
+    [{ token }, 200]
+  ] as const) {
+    const url = yield* startDashboard(client, options)
+    const response = yield* Effect.promise(() => fetch(`${url}/api/status`, { headers }))
+    assert.equal(response.status, status)
+  }
+})
+
 test("a filter takes dates as documents show them, and a wrong one is explained", function* () {
   const client = yield* startNode
   yield* client.collection(Notes).add({ _id: "1", text: "", at: new Date("2026-03-02") })

@@ -1,11 +1,14 @@
 /** What the option `accounts` needs of a library that has the routes of a login, such as `distri/better-auth`. */
 import type { Client } from "@distri/core/client/Client"
+import type { Any as UserType } from "@distri/core/rpc/User"
 import type * as Effect from "effect/Effect"
 import type { Credentials, User } from "./GatewayOptions.ts"
 import type { CloudError } from "./internal/http/problem.ts"
 
 /** @category models */
 export interface Accounts<U extends User = User> {
+  /** The type of user that a login is. */
+  readonly user: UserType
   /** Where browsers find its routes, such as `/api/auth`. */
   readonly path: string
   /** Where they find the gateway, if that is set. Its name counts as one of `hosts`. */

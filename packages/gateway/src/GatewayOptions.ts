@@ -1,5 +1,6 @@
 /** The options of `Gateway.layer`: what it exposes, to which users, and within which limits. */
 import type * as Collection from "@distri/core/database/collection/Collection"
+import type { Any as UserType } from "@distri/core/rpc/User"
 import type * as Duration from "effect/Duration"
 import type * as Effect from "effect/Effect"
 import type * as Layer from "effect/Layer"
@@ -92,14 +93,20 @@ export interface GatewayOptions<U extends User = User, E = never, R = never, Rou
    * Returns the user of a request, or `undefined` for status 401. Runs for each request, and again every
    * minute for an open stream. After 10 s without a result, the status is 503.
    * A request without a token and a user may still call the services whose user is optional.
-   * `"anyone"`, the default, admits all requests as the user `anonymous`.
-   * To expose services or collections on an address other than loopback, you must set this option.
+   * `"anyone"` makes the gateway public: it admits all requests as the user `anonymous`.
+   * Without this option or `accounts`, services and collections are only for this machine: the gateway must
+   * listen on loopback, and refuses the requests that a proxy has forwarded.
    */
   readonly authenticate?:
     | "anyone"
     | ((
         credentials: Credentials
       ) => Effect.Effect<U | undefined, unknown, R> | PromiseLike<U | undefined>)
+  /**
+   * The type of user that `authenticate` returns, such as `Me`. Required if the services have several types.
+   * Each other type needs a lookup, which says who has that type.
+   */
+  readonly user?: UserType | undefined
   /** From `BetterAuth.make`, in place of `authenticate`: serves its routes, and makes its session or API key the user. */
   readonly accounts?: Accounts<U> | undefined
   /**
@@ -153,7 +160,7 @@ export interface GatewayOptions<U extends User = User, E = never, R = never, Rou
   /**
    * The proxies that may name a visitor's address, for a `limit` by address. A list has their addresses, such as
    * `["10.0.0.0/8"]`. A number says how many each request passes, and is safe only if none can go around them.
-   * Default: none.
+   * Default: a proxy on this machine's loopback addresses. `0` trusts none.
    */
   readonly trustProxy?: number | ReadonlyArray<string> | undefined
   /** The header in which they name it, such as `forwarded` or `x-real-ip`. Default `x-forwarded-for`. */

@@ -1,4 +1,4 @@
-/** The gateway's HTTP server without its routes, for `@distri/dashboard` and `serve`. Not a stable API. */
+/** The gateway's HTTP server without its routes, for `@distri/dashboard`, `App` and `serve`. Not a stable API. */
 import * as DecodeBudget from "@distri/core/rpc/codec/DecodeBudget"
 import { Load } from "@distri/core/rpc/Load"
 import * as Effect from "effect/Effect"
@@ -12,6 +12,7 @@ import type { Route } from "./internal/http/route.ts"
 import * as Server from "./internal/http/server.ts"
 import { makeAddressOf } from "./internal/http/visitors.ts"
 
+export { checkExposed } from "./internal/exposed.ts"
 export { bytesType, event, eventsType, type Exchange } from "./internal/http/exchange.ts"
 export { trustRule } from "./internal/http/ip.ts"
 export { queryDecoder } from "./internal/http/parameters.ts"
@@ -32,12 +33,16 @@ const withOwnBudget = <A, E, R>(serving: Effect.Effect<A, E, R>): Effect.Effect<
       : Effect.provideService(serving, DecodeBudget.OwnBudget, DecodeBudget.make(load.value))
   )
 
-/** Serves `routes` with the gateway's limits, authentication, and Host and Origin checks. Returns the URL. */
+/**
+ * Serves `routes` with the gateway's limits, authentication, and Host and Origin checks. Returns the URL.
+ * With `proxyRefusal`, a forwarded request fails with that problem.
+ */
 export const serve = Effect.fnUntraced(function* (
   routes: ReadonlyArray<Route>,
-  options: GatewayOptions
+  options: GatewayOptions,
+  proxyRefusal?: Problem
 ) {
-  const settings = yield* Deployment.make(options)
+  const settings = { ...(yield* Deployment.make(options)), proxyRefusal }
   const dispatch = yield* Dispatcher.make(routes, notFound, settings, yield* makeAddressOf(options))
   return yield* Server.listen(settings, makeResources(settings.limits), dispatch)
 }, withOwnBudget)

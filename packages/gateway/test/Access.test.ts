@@ -137,6 +137,7 @@ testBoth("[GW4] other hosts and origins are refused unless they are listed", fun
   const app = "https://app.example"
   const { refuses, send, url } = yield* start({
     ...how,
+    authenticate: "anyone",
     hosts: ["API.example"],
     origins: [`${app}/`]
   })
@@ -196,12 +197,14 @@ test("[GW1] unsafe or mistaken options stop the start, with the remedy", functio
   const { client, url } = yield* start()
   for (const [words, options] of [
     ["option authenticate", { listen: "0.0.0.0:0" }],
+    ['authenticate: "anyone"', { hosts: ["api.example"] }],
+    ['authenticate: "anyone"', { basePath: "/api" }],
     ["already in use", { listen: new URL(url).host }],
     ["every collection", { services: [Execute] }],
     ["not names", { services: ["Buy"] }],
     ["not names", { collections: ["notes"] }],
     ["not an origin", { origins: ["*"] }],
-    ["not a host name", { hosts: ["https://api.example"] }],
+    ["not a host name", { ...byToken, hosts: ["https://api.example"] }],
     ['has no option "bodyMax"', { limits: { bodyMax: 1 } }],
     ['has no option "license"', { docs: { license: "MIT" } }],
     ["whole number", { limits: { bodyBytesMax: "1mb" } }],

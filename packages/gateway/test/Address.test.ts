@@ -27,6 +27,7 @@ const startNode = Effect.gen(function* () {
   return Context.get(yield* Layer.build(Client.layer({ seeds: [address] })), Client)
 })
 
+const anyone = { authenticate: "anyone" } as const
 const via = (chain: string) => ({ "x-forwarded-for": chain })
 const claim = (address: string) => ({ ...via(address), "distri-address": address })
 
@@ -36,7 +37,13 @@ testBoth("[GW60] each visitor behind a proxy has a count, on each kind of route"
     HttpServerResponse.empty({ status: isAdmitted ? 200 : 429 })
   )
   const routes = HttpRouter.add("POST", "/own", own)
-  const { open, send } = yield* startGateway(client, { ...how, services, routes, trustProxy: 1 })
+  const { open, send } = yield* startGateway(client, {
+    ...how,
+    ...anyone,
+    services,
+    routes,
+    trustProxy: 1
+  })
   const lines = [
     "POST /ask",
     "POST /call/Ask",
@@ -59,7 +66,12 @@ testBoth("[GW60] each visitor behind a proxy has a count, on each kind of route"
 
 test("[GW60] a WebSocket and HTTP share a count, and neither can name another address", function* () {
   const forwardHeaders = ["distri-address", "x-forwarded-for"]
-  const { connect, refuses } = yield* startGateway(yield* startNode, { services, forwardHeaders })
+  const { connect, refuses } = yield* startGateway(yield* startNode, {
+    ...anyone,
+    services,
+    forwardHeaders,
+    trustProxy: 0
+  })
   const page = yield* Effect.provideService(Client, Client, yield* connect())
   const attempts: Record<string, Effect.Effect<unknown, unknown>> = {
     "POST /ask": page.call(Ask, undefined),
@@ -107,7 +119,9 @@ test("[GW62] warns once of a proxy that is not declared, by option or by environ
   assert.match(logged[0]!, /10\.0\.0\.1.*share one count.*trustProxy/)
 
   const named = mount(client, { hosts: ["example.com"] })
-  assert.include((yield* named).logged[0], "trustProxy")
+  const undeclared = yield* named
+  yield* undeclared.ask("10.0.0.2")
+  assert.include(undeclared.logged[0], "trustProxy")
   const declared = yield* Effect.provideService(named, TrustProxy, ["10.0.0.1"])
   assert.deepEqual([yield* declared.ask("10.0.0.1", via("192.0.2.4")), declared.logged], [200, []])
 })
@@ -115,6 +129,11 @@ test("[GW62] warns once of a proxy that is not declared, by option or by environ
 const inside = ["10.0.0.0/8", "fd00::/8"]
 
 it.each<[GatewayOptions["trustProxy"], string | undefined, string, string, string?]>([
+  [undefined, "127.0.0.1", "192.0.2.9, 192.0.2.1", "192.0.2.1"],
+  [undefined, "::ffff:127.0.0.1", "192.0.2.1", "192.0.2.1"],
+  [undefined, "::1", "", "0:0:0:0::/64"],
+  [undefined, "10.0.0.1", "192.0.2.1", "10.0.0.1", "trustProxy"],
+  [0, "127.0.0.1", "192.0.2.1", "127.0.0.1"],
   [0, "::ffff:192.0.2.1", "192.0.2.9", "192.0.2.1"],
   [0, "fe80::1%eth0", "", "fe80:0:0:0::/64"],
   [1, "10.0.0.1", "192.0.2.9, 192.0.2.1:4711", "192.0.2.1"],

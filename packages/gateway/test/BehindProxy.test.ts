@@ -8,6 +8,7 @@ import * as GatewayClient from "../src/GatewayClient.ts"
 import { localTarget } from "../src/internal/http/deployment.ts"
 import { Inspect, poll, start, startGateway, startNode, test } from "./support.ts"
 
+const upgrade = { connection: "upgrade", upgrade: "websocket" }
 const changes = "GET /collections/notes/changes"
 
 it.each([
@@ -21,7 +22,7 @@ it.each([
 )
 
 test("under a path prefix, Location, OpenAPI and the WebSocket keep it", function* () {
-  const { send, url } = yield* start({ basePath: "/api/" })
+  const { send, url } = yield* start({ authenticate: "anyone", basePath: "/api/" })
   const { headers } = yield* send("POST /collections/notes", { _id: "a", text: "" })
   assert.include(headers, { location: "/api/collections/notes/a", "keep-alive": "timeout=620" })
   assert.strictEqual((yield* send(`GET ${headers.location}`)).status, 200)
@@ -29,6 +30,24 @@ test("under a path prefix, Location, OpenAPI and the WebSocket keep it", functio
   assert.strictEqual(new URL(server.url, `${url}/api/openapi.json`).pathname, "/api/")
   const page = yield* Layer.build(GatewayClient.layer({ url: `${url}/api/?v=1` }))
   yield* Context.get(page, Client).call(Inspect, undefined)
+})
+
+test("[GW80] without a login, a forwarded request is refused unless the gateway is public", function* () {
+  const local = yield* start({ proxyHeader: "CF-Connecting-IP" })
+  const open = yield* start({ authenticate: "anyone" })
+  const names = ["x-forwarded-for", "forwarded", "x-real-ip", "x-forwarded-proto", "via"]
+  for (const name of [...names, "cf-connecting-ip"]) {
+    const headers = { [name]: "192.0.2.1" }
+    for (const line of ["POST /call/Inspect", "GET /collections/notes", "GET /docs"]) {
+      yield* local.refuses(403, 'authenticate: "anyone"', line, "", headers)
+      assert.strictEqual((yield* open.send(line, "", headers)).status, 200)
+    }
+    yield* local.refuses(403, "has no login", "GET /distri", "", { ...upgrade, ...headers })
+    assert.strictEqual((yield* local.send("GET /health/live", "", headers)).status, 200)
+  }
+  const socket = yield* local.raw("GET /collections/notes HTTP/1.0\r\nHost: localhost\r\n\r\n")
+  assert.match(String(yield* Effect.promise(() => once(socket, "data"))), /^HTTP\/1.1 403/)
+  assert.strictEqual((yield* local.send("GET /collections/notes")).status, 200)
 })
 
 test("[GW2] a form is refused, with the cure", function* () {

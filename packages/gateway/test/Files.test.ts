@@ -26,7 +26,14 @@ const serve = Effect.fnUntraced(function* (how: { isMounted: boolean }) {
   fs.symlinkSync("loop", join(files, "loop"))
   return {
     write,
-    ...(yield* start({ ...how, files, services, basePath: "/shop", origins: ["https://app.test"] }))
+    ...(yield* start({
+      ...how,
+      authenticate: "anyone",
+      files,
+      services,
+      basePath: "/shop",
+      origins: ["https://app.test"]
+    }))
   }
 })
 

@@ -135,6 +135,15 @@ it.effect("[GW50] with Supabase's secret, a user's token is a login, and an API 
   })
 )
 
+it.effect("[GW82] with Supabase's secret, an anonymous sign-in is a login only if allowed", () =>
+  Effect.gen(function* () {
+    const issuer = "https://shop.invalid/auth/v1"
+    const token = tokenOf({ iss: issuer, sub: "a", is_anonymous: true })
+    assert.isUndefined(yield* Jwt.make({ secret, issuer }).authenticate(token))
+    assert.isDefined(yield* Jwt.make({ secret, issuer, allowAnonymous: true }).authenticate(token))
+  })
+)
+
 it.effect("[GW23] refuses claims of a wrong type, an empty subject, and a critical header", () =>
   Effect.gen(function* () {
     const claims = { sub: "ada", exp: 10 }

@@ -93,6 +93,20 @@ for (const name of Object.keys(shapes("")) as Array<keyof ReturnType<typeof shap
     })
   )
 
+it.effect("[GW82] an anonymous sign-in is a login only if allowed", () =>
+  Effect.gen(function* () {
+    const [strict, open] = [mock([first.jwk]), mock([first.jwk], { allowAnonymous: true })]
+    for (const claims of [
+      { is_anonymous: true },
+      { firebase: { sign_in_provider: "anonymous" } }
+    ]) {
+      yield* strict.gives(401, first.token(claims))
+      yield* open.gives(200, first.token(claims))
+    }
+    assert.include(strict.log[0], "allowAnonymous: true")
+  })
+)
+
 it.effect("[GW50] refuses a token for others without a fetch, and names each option once", () =>
   Effect.gen(function* () {
     const { gives, log, provider } = mock([first.jwk])

@@ -1,6 +1,6 @@
 import { Client } from "@distri/core"
 import { assert } from "@effect/vitest"
-import { Cause, Effect, Fiber, Layer, Logger, Queue, Stream } from "effect"
+import { Cause, Effect, Fiber, Layer, Queue, Stream } from "effect"
 import { once } from "node:events"
 import { long } from "../../harness/tags.ts"
 import * as GatewayClient from "../src/GatewayClient.ts"
@@ -13,7 +13,6 @@ import {
   Inspect,
   Notes,
   start,
-  startGateway,
   Sum,
   test
 } from "./support.ts"
@@ -103,15 +102,4 @@ test("no error repeats the password or the query of a gateway's URL", function* 
     const text = Cause.pretty(yield* Effect.flip(Effect.sandbox(Effect.provide(dial, page))))
     assert.deepEqual([text.includes(new URL(url).host), text.includes("secret")], [true, false])
   }
-})
-
-test("[GW1] a gateway behind a proxy warns if it has no login", function* () {
-  const { client } = yield* start()
-  const lines: Array<unknown> = []
-  const Log = Logger.layer([Logger.make(({ message }) => lines.push(message))])
-  const hosts = ["api.example"]
-  for (const options of [{}, { hosts, authenticate: "anyone" }, { hosts }] as const)
-    yield* Effect.provide(startGateway(client, options), Layer.fresh(Log))
-  assert.lengthOf(lines, 1)
-  assert.include(String(lines), "without a login")
 })

@@ -217,7 +217,7 @@ long(test)("[GW20] a gateway does not start with a route that cannot work", func
     [`"PUT /books/:id" of Put; change one`, { services: [at("PUT /books/:pages"), Put] }],
     ["name their parameters alike", { services: [at("GET /books/:title"), Put] }],
     [`"GET /metrics" of the gateway`, { services: [at("GET /metrics")] }],
-    ["repeats the option basePath", { basePath: "/books" }],
+    ["repeats the option basePath", { authenticate: "anyone", basePath: "/books" }],
     ["errors.format returns", { errors: { schema: Errors } }]
   ] as const)
     assert.include(Cause.pretty(yield* Effect.flip(Effect.sandbox(start(options)))), words)

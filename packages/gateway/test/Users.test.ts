@@ -1,10 +1,11 @@
 /** Users, headers and middleware through a gateway: over HTTP, Server-Sent Events and the WebSocket. */
 import { Client, CloudNode, Collection, db, Query, Service, User } from "@distri/core"
 import { assert } from "@effect/vitest"
-import { Cause, Context, Effect, Exit, Layer, Logger, Schema, Stream } from "effect"
+import { Cause, Context, Effect, Exit, Layer, Schema, Stream } from "effect"
 import { RpcClient, RpcGroup, RpcMiddleware } from "effect/rpc"
 import { long } from "../../harness/tags.ts"
-import { bearer, byToken, startGateway, test } from "./support.ts"
+import { Gateway as Gateways } from "../src/index.ts"
+import { bearer, byToken, startGateway, test, testBoth } from "./support.ts"
 
 class Me extends User.make("Me", Schema.Struct({ id: Schema.String })) {}
 class Banned extends Schema.TaggedError<Banned>()("Banned", {}, { httpApiStatus: 451 }) {}
@@ -176,40 +177,59 @@ test("[AC1] [AC8] an ended session is 401, a rule's no is 403, and no route skip
   )
 })
 
-const startingWith = (prefix: string) =>
-  Schema.String.check(Schema.isPattern(new RegExp(`^${prefix}`)))
+const staffWith = (fields: Schema.Struct.Fields) => {
+  const schema = Schema.Struct({ id: Schema.String, ...fields }) as never as typeof Me.schema
+  const Staff = User.make("Staff", schema)
+  const options = { success: Schema.String, user: Staff }
+  const services = [
+    Service.make("Report", options),
+    Service.make("Rows", { ...options, stream: true }),
+    Query.make("Totals", options),
+    Service.make("Import", { ...options, payload: Service.file(), http: "POST /import" })
+  ] as const
+  return { Staff, services }
+}
 
-test("[GW79] a gateway warns of two users that no login tells apart", function* () {
+test("[GW79] a gateway does not start with a service for another type of user that has no lookup", function* () {
   const { client } = yield* startNode
-  const warningsOf = Effect.fnUntraced(function* (
-    staff: Schema.Struct.Fields,
-    customer: Schema.Struct.Fields
-  ) {
-    const services = Object.entries({ Staff: staff, Customer: customer }).map(([name, fields]) => {
-      const user = User.make(
-        name,
-        Schema.Struct({ id: Schema.String, ...fields }) as never as typeof Me.schema
-      )
-      return Service.make(`For${name}`, { user })
-    })
-    const logged: Array<string> = []
-    const logger = Logger.make(({ message }) => void logged.push(String(message)))
-    yield* startGateway(client, { ...byToken, services }).pipe(
-      Effect.provideService(Logger.CurrentLoggers, new Set([logger]))
-    )
-    return logged.filter((line) => line.includes("same fields"))
-  })
-  const [org, kind] = [Schema.String, Schema.Literal]
-  assert.match(
-    (yield* warningsOf({}, {})).join(),
-    /Staff and Customer.*Schema.Literal\("customer"\)/
+  for (const fields of [{}, { kind: Schema.Literal("staff") }]) {
+    const { Staff, services } = staffWith(fields)
+    for (const service of [...services, Service.make("Any", { user: Staff.optional })])
+      for (const [given, words] of [
+        [{ services: [Who, service] }, "user: Me"],
+        [{ services: [service], user: Me }, "Staff.toLayer("]
+      ] as const) {
+        const options = { ...byToken, ...given }
+        const cause = yield* Effect.flip(Effect.sandbox(startGateway(client, options)))
+        assert.include(Cause.pretty(cause), words)
+        assert.throws(() => Gateways.mount(options), words)
+      }
+  }
+})
+
+testBoth("[GW79] a lookup says who has the other type, on each way in", function* (how) {
+  const { Staff, services } = staffWith({})
+  const [Report, Rows, Totals, Import] = services
+  const answer = () => Effect.succeed("secret")
+  const node = CloudNode.layer(RpcGroup.make(...services), { listen: "127.0.0.1:0" }).pipe(
+    Layer.provide([Report.toLayer(answer), Totals.toLayer(answer), Import.toLayer(answer)]),
+    Layer.provide(Rows.toLayer(() => Stream.make("secret"))),
+    Layer.provide(Staff.toLayer(({ id }) => Effect.succeed(id === "ada")))
   )
-  assert.lengthOf(
-    yield* warningsOf({ org, id: startingWith("a") }, { id: startingWith("a"), org }),
-    1
-  )
-  assert.lengthOf(yield* warningsOf({ org: Schema.optional(org) }, {}), 1)
-  assert.isEmpty(yield* warningsOf({ kind: kind("staff") }, { kind: kind("customer") }))
-  assert.isEmpty(yield* warningsOf({ id: startingWith("s") }, { id: startingWith("c") }))
-  assert.isEmpty(yield* warningsOf({ org }, {}))
+  const { address } = Context.get(yield* Layer.build(node), CloudNode)
+  const client = Context.get(yield* Layer.build(Client.layer({ seeds: [address] })), Client)
+  const { connect, open } = yield* startGateway(client, { ...how, ...byToken, services, user: Me })
+  for (const [id, status] of Object.entries({ ada: 200, eve: 401 })) {
+    for (const line of [
+      "POST /call/Report",
+      "POST /call/Rows",
+      "GET /live/Totals",
+      "POST /import"
+    ]) {
+      const response = open(line, line.endsWith("import") ? "a file" : "", bearer(id))
+      assert.equal((yield* Effect.scoped(response)).statusCode, status, line)
+    }
+    const page = yield* connect(id)
+    assert.equal(yield* Effect.isSuccess(page.call(Report, undefined)), status === 200)
+  }
 })

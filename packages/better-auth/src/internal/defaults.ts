@@ -32,11 +32,17 @@ export const makeOptions = Effect.fnUntraced(function* (
   { password }: Passwords,
   isRoute: (path: string) => boolean
 ) {
-  const { isDev, isTest, models, options, origin, secrets } = settings
+  const { isDev, isTest, models, options, origin, requiresEmail, secrets } = settings
   const store = yield* Store.make
   const guards = { checkUser: Usable.make(settings), codes: Codes.make(settings) }
   const defaults: BetterAuthOptions = {
-    emailAndPassword: { enabled: false, revokeSessionsOnPasswordReset: true },
+    emailAndPassword: {
+      enabled: false,
+      requireEmailVerification: requiresEmail,
+      revokeSessionsOnPasswordReset: true
+    },
+    // A sign-in sends the link again, so no user stays locked out (AC50).
+    ...(requiresEmail && { emailVerification: { sendOnSignUp: true, sendOnSignIn: true } }),
     account: { encryptOAuthTokens: true },
     verification: { storeIdentifier: "hashed", disableCleanup: true },
     rateLimit: {
@@ -75,6 +81,7 @@ export const makeOptions = Effect.fnUntraced(function* (
       ...plugins.map(withoutKeysAtRoutes),
       ...(hasMail ? [senders] : []),
       Plugins.gatewayOrigins,
+      Plugins.ownSession,
       Plugins.keyLimitWarning(),
       Plugins.failedLists,
       Plugins.providerRoutes,

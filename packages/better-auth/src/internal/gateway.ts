@@ -18,6 +18,7 @@ export const makeAccounts = (settings: Settings): Accounts<Login> => {
   const lacksOrigin = origin === undefined && !isDev
   const spread = Spreading.make(settings)
   return {
+    user: settings.user,
     path,
     origin,
     check: ({ isLoopback, isNamed }) => {

@@ -70,7 +70,7 @@ const start = Effect.fnUntraced(function* (settings: Settings, passwords: Passwo
   if ((yield* Simulator) !== undefined) return call
   // Only these options have the senders that plugins supply.
   const context = yield* Effect.orDie(call(({ $context }) => $context))
-  if (!settings.isTest) yield* checkMail(context.options)
+  if (!settings.isTest) yield* checkMail(context.options, settings.requiresEmail)
   const { session } = context.options as BetterAuthOptions
   // A failed renewal would fail its request, so a session is renewed only after a move (PG110).
   const renewing = {
@@ -83,9 +83,19 @@ const start = Effect.fnUntraced(function* (settings: Settings, passwords: Passwo
   return call
 })
 
-const checkMail = ({ emailAndPassword: passwords, emailVerification }: BetterAuthOptions) => {
+const checkMail = (
+  { emailAndPassword: passwords, emailVerification }: BetterAuthOptions,
+  requiresEmail: boolean
+) => {
   const cure = "give BetterAuth.make the option mail"
-  if (passwords?.requireEmailVerification && !emailVerification?.sendVerificationEmail)
+  const canVerify = emailVerification?.sendVerificationEmail !== undefined
+  if (passwords?.enabled && requiresEmail && !canVerify)
+    return Effect.die(
+      new TypeError(
+        `the user has the field email, and a handler gets only a verified address; ${cure}, or admit users without one: email: Schema.optional(Schema.String)`
+      )
+    )
+  if (passwords?.enabled && passwords.requireEmailVerification && !canVerify)
     return Effect.die(
       new TypeError(`with requireEmailVerification and no mail, nobody could log in; ${cure}`)
     )

@@ -1,5 +1,5 @@
 /** Distri's own plugins, which better-auth gets after those of the program. */
-import type { BetterAuthPlugin } from "better-auth"
+import type { BetterAuthPlugin, GenericEndpointContext } from "better-auth"
 import type { DBAdapter } from "better-auth/adapters"
 import {
   createAuthEndpoint,
@@ -9,13 +9,26 @@ import {
 import * as Arrays from "effect/Array"
 import * as Record from "effect/Record"
 import type { Model } from "./models.ts"
-import { noteProvider, takeFailedRead } from "./promises.ts"
+import { noteProvider, noteSession, takeFailedRead } from "./promises.ts"
 import { originsHeader } from "./services.ts"
 
 export const gatewayOrigins: BetterAuthPlugin = {
   id: "distri",
   init: () => ({
     options: { trustedOrigins: (request) => request?.headers.get(originsHeader)?.split(" ") ?? [] }
+  })
+}
+
+const notingSession = {
+  before: async (_: unknown, request: GenericEndpointContext | null) =>
+    noteSession(request?.context.session?.session.id)
+}
+
+/** Tells the adapter which session outlasts a new password (AC51). */
+export const ownSession: BetterAuthPlugin = {
+  id: "distri-own-session",
+  init: () => ({
+    options: { databaseHooks: { account: { create: notingSession, update: notingSession } } }
   })
 }
 

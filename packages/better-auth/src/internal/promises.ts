@@ -18,6 +18,7 @@ interface Call {
   fault?: AccountsUnavailable
   failedRead?: unknown
   isFromProvider?: boolean
+  sessionId?: string | undefined
 }
 
 const calls = new AsyncLocalStorage<Call>()
@@ -78,6 +79,14 @@ export const noteProvider = (): void => {
 
 /** Whether the user that this call writes is a profile from an identity provider. */
 export const isFromProvider = (): boolean => calls.getStore()?.isFromProvider === true
+
+export const noteSession = (id: string | undefined): void => {
+  const call = calls.getStore()
+  if (call) call.sessionId = id
+}
+
+/** The session from which this call sets a password, if it has one. */
+export const ownSessionId = (): string | undefined => calls.getStore()?.sessionId
 
 /** Runs `effect` with the services of the fiber that has called better-auth, but not as its actor. */
 export const run = <A, E>(effect: Effect.Effect<A, E, any>): Promise<A> => {

@@ -1,12 +1,14 @@
 /**
- * Ends reset links together with a password or an address, and impersonations together with their admin (AC22, AC44).
+ * Ends reset links together with a password or an address, other sessions together with a password, and impersonations
+ * together with their admin (AC22, AC44, AC51).
  *
- * No index finds them, and a transaction may not search a whole collection. So they are found outside of it, and
- * deleted in it.
+ * No index finds links or impersonations, and a transaction may not search a whole collection. So they are found
+ * outside of it, and deleted in it.
  */
 import type { DBAdapter, Where } from "better-auth/adapters"
 import * as Arrays from "effect/Array"
 import type { Models } from "./models.ts"
+import { ownSessionId } from "./promises.ts"
 
 type Row = Readonly<Record<string, any>>
 type Write = { readonly model: string; readonly where: Array<Where> }
@@ -32,6 +34,21 @@ export const guard = (committed: DBAdapter, models: Models): DBAdapter => {
   const endingLinks = ending("verification", "value")
   const endingImpersonations = ending("session", "impersonatedBy")
 
+  /** `model` is `account` for a new password, and `user` for a new address. */
+  const replacingLogin = <A>(
+    adapter: DBAdapter,
+    model: string,
+    userIds: Array<string>,
+    write: (tx: DBAdapter) => Promise<A>
+  ) => {
+    if (model !== "account" || userIds.length === 0) return endingLinks(adapter, userIds, write)
+    const own: Where = { field: "id", operator: "ne", value: ownSessionId() ?? "" }
+    return adapter.transaction(async (tx) => {
+      await tx.deleteMany({ model: "session", where: [...among("userId", userIds), own] })
+      return endingLinks(tx as DBAdapter, userIds, write)
+    })
+  }
+
   const withNewLogin = async (input: Write & { readonly update: Row }) => {
     const { email, password } = input.update
     if (input.model === "account" && password !== undefined)
@@ -51,13 +68,13 @@ export const guard = (committed: DBAdapter, models: Models): DBAdapter => {
   const guarded = (adapter: DBAdapter): DBAdapter => ({
     ...adapter,
     create: async (input) =>
-      endingLinks(adapter, await withFirstPassword(input.model, input.data), (tx) =>
+      replacingLogin(adapter, input.model, await withFirstPassword(input.model, input.data), (tx) =>
         tx.create(input)
       ),
     update: async (input) =>
-      endingLinks(adapter, await withNewLogin(input), (tx) => tx.update(input)),
+      replacingLogin(adapter, input.model, await withNewLogin(input), (tx) => tx.update(input)),
     updateMany: async (input) =>
-      endingLinks(adapter, await withNewLogin(input), (tx) => tx.updateMany(input)),
+      replacingLogin(adapter, input.model, await withNewLogin(input), (tx) => tx.updateMany(input)),
     delete: async (input) =>
       endingImpersonations(adapter, await deletedUsers(input), (tx) => tx.delete(input)),
     deleteMany: async (input) =>

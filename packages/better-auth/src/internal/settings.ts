@@ -28,6 +28,7 @@ export const make = (user: User.Any, options: Options) => {
   const decodeUser = decoderOf(user, models["user"]!)
   const encodeUser = Schema.encodeSync(Schema.toCodecJson(user.schema))
   return {
+    user,
     options,
     models,
     services: Services.make(user.trust),
@@ -35,6 +36,8 @@ export const make = (user: User.Any, options: Options) => {
     /** What a gateway sends along with a call, for the JSON of `Identify`. */
     passedOn: (json: string) => encodeUser(decodeUser(json)),
     userFields: [...typesOf(user).keys()],
+    /** Then only a user with a verified address can call a service (AC50). */
+    requiresEmail: isRequired(typesOf(user).get("email")),
     isDev: Boolean(DISTRI_UNDER_DEV),
     isTest: NODE_ENV === "test",
     origin: url ? originOf(url) : undefined,
@@ -88,7 +91,9 @@ const checkOptions = Checked.checker<Options>(
   }
 )
 
-const issueOf = ({ advanced, plugins, rateLimit }: Options) => {
+const issueOf = ({ advanced, emailAndPassword, plugins, rateLimit }: Options) => {
+  if (emailAndPassword?.revokeSessionsOnPasswordReset === false)
+    return "a new password always ends the other sessions; remove revokeSessionsOnPasswordReset"
   if (advanced?.database?.generateId === "serial")
     return `the id of a document is a string; remove generateId: "serial"`
   if (advanced?.ipAddress?.ipAddressHeaders ?? advanced?.ipAddress?.trustedProxies)
@@ -105,6 +110,9 @@ const typesOf = ({ schema }: User.Any) => {
   const properties = ast._tag === "Objects" ? ast.propertySignatures : []
   return new Map(properties.map(({ name, type }) => [String(name), type]))
 }
+
+const isRequired = (type: SchemaAST.AST | undefined) =>
+  type !== undefined && !SchemaAST.isOptional(type)
 
 /** Refuses a schema that some user would not fit. better-auth has `null` for what is missing. */
 const decoderOf = (user: User.Any, { fields }: Models.Model) => {
@@ -127,12 +135,21 @@ const decoderOf = (user: User.Any, { fields }: Models.Model) => {
   }
   const decode = Schema.decodeSync(Schema.toCodecJson(unshared(user.schema)))
   const isKept = (value: unknown, name: string) => value !== null || nullable.has(name)
-  return (json: string, options?: SchemaAST.ParseOptions) =>
-    decode(
-      Record.filter({ permissions: null, ...JSON.parse(json) }, isKept) as never,
-      options
-    ) as Login
+  const requiresEmail = isRequired(types.get("email"))
+  return (json: string, options?: SchemaAST.ParseOptions) => {
+    const given = { permissions: null, ...JSON.parse(json) }
+    // Anybody can sign up with another person's address (AC50).
+    if (given.emailVerified !== true) {
+      if (requiresEmail) throw new Error(unverified)
+      // Not null, which as a filter would match the documents without an address.
+      delete given.email
+    }
+    return decode(Record.filter(given, isKept) as never, options) as Login
+  }
 }
+
+const unverified =
+  "its email address is not verified; log in again, and open the link in the email that you then get"
 
 const originOf = (text: string) => {
   const url = URL.parse(text)

@@ -35,7 +35,7 @@ export const make = ({ decodeUser, models, options, userFields }: Settings): Che
         .toSorted((a, b) => lengthOf(user, [b]) - lengthOf(user, [a]))
       throw refusal(longest!, `is too long: a user has at most ${lengthMax} characters in all`)
     }
-    const json = JSON.stringify({ ...user, sessionId: user["id"] })
+    const json = JSON.stringify({ ...user, emailVerified: true, sessionId: user["id"] })
     for (const { message, path } of issuesOf(() => decodeUser(json, { errors: "all" }))) {
       const key = String(path?.[0])
       if (written.includes(key) && fields[key]?.input !== false)

@@ -46,15 +46,23 @@ it("[DP7] every deployment runs in production, with a data folder", () => {
     }
 })
 
+it("[DP9] Compose publishes the dashboard only on loopback", () => {
+  for (const file of ["compose.yaml", "compose.single.yaml", "compose.postgres.yaml"]) {
+    const text = Deployments.templateFile(file)
+    assert.include(text, "DISTRI_DASHBOARD:-0.0.0.0:7300")
+    for (const port of text.match(/[\d.:]+:7300(?=["\n])/g)!) assert.match(port, /^127\.0\.0\.1:/)
+  }
+})
+
 it("[PG107] compose.postgres.yaml gives its node the server's URL, and no data folder", () => {
   const text = Deployments.templateFile("compose.postgres.yaml")
   const { app, postgres } = parse(text).services
   const { POSTGRES_PASSWORD, POSTGRES_USER } = postgres.environment
-  const url = `postgres://${POSTGRES_USER}:${POSTGRES_PASSWORD}@postgres/${POSTGRES_USER}`
+  const url = `postgres://${POSTGRES_USER}:${POSTGRES_PASSWORD}@postgres/${POSTGRES_USER}?sslmode=disable`
   assert.strictEqual(app.environment.DISTRI_ENGINE, url)
   assert.notProperty(app.environment, "DISTRI_DATA")
   const guide = Deployments.templateFile("DEPLOYING.md")
-  assert.include(guide, `engine move --to ${url.replace(POSTGRES_PASSWORD, "$password")} `)
+  assert.include(guide, `engine move --to "${url.replace(POSTGRES_PASSWORD, "$password")}" `)
 })
 
 it("[DP8] three containers do not inherit the name or the address of a single machine", () => {
@@ -114,6 +122,18 @@ describe("docs/operating/deploying.md", () => {
 
   long(it.live)("with compose.yaml, each gateway serves a file that one has taken", () =>
     servesFiles(Deployments.compose, { hasBucket: false })
+  )
+
+  long(it.live)("[DP9] on three machines, the dashboard listens only on loopback", () =>
+    Effect.gen(function* () {
+      const program = { main: "main.ts", write: GrownTemplate.write }
+      const withStorage: Deployment = (dotEnv) =>
+        Deployments.systemd({ ...dotEnv, DISTRI_STORAGE: "/storage" })
+      for (const node of (yield* deploy(withStorage, program)).started) {
+        const line = yield* Effect.promise(() => node.printed(/the dashboard listens on \S+\s/))
+        assert.include(String(line), "http://127.0.0.1:7300")
+      }
+    })
   )
 
   long(it.live)("with kubernetes.yaml and a bucket, too", (context) => {

@@ -15,7 +15,8 @@ export interface Limit<Payload = never> {
   readonly per: Duration.Input
   /**
    * Calls with the same key count together. `"address"` is the IP address of a gateway's visitor.
-   * Default: the user's `id`, and one key for all without a user.
+   * Default: the user's `id`, and a guest's address. For a service without `user`, one key for all calls; a
+   * public gateway refuses to expose such a service.
    */
   readonly by?: "address" | ((payload: Payload) => string | number) | undefined
 }
@@ -28,6 +29,13 @@ export const listOf = (limits: Limits | null | undefined): ReadonlyArray<Limit> 
   [limits ?? []].flat()
 
 export const isByAddress = ({ by }: Limit): boolean => by === "address"
+
+/** Whether a call of the service can count by its visitor's address, as that of a guest does by default. */
+export const needsAddress = (options: {
+  readonly limit?: Limits | undefined
+  readonly isUserOptional?: boolean | undefined
+}): boolean =>
+  listOf(options.limit).some(({ by }) => (by ? by === "address" : options.isUserOptional))
 
 /** The header in which a caller names its visitor's address. A wire format. */
 export const addressHeader = "distri-address"

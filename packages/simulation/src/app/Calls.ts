@@ -3,7 +3,7 @@ import type { FullClient } from "@distri/core/client/Client"
 import { definitionOf } from "@distri/core/functions/protocol/PresenceService"
 import { CurrentHeaders } from "@distri/core/rpc/Claims"
 import * as Parts from "@distri/core/rpc/codec/Parts"
-import { addressHeader, isByAddress, listOf } from "@distri/core/rpc/Limit"
+import { addressHeader, needsAddress } from "@distri/core/rpc/Limit"
 import * as Service from "@distri/core/rpc/Service"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
@@ -186,7 +186,7 @@ export class Calls {
   /** With one address for all, a limit by address would keep most calls from their handler (RT12). */
   private asVisitor<A, E, R>(request: Request, effect: Effect.Effect<A, E, R>) {
     const call = asUser(request, effect)
-    return listOf(Service.optionsOf(request.service).limit).some(isByAddress)
+    return needsAddress(Service.optionsOf(request.service))
       ? Effect.provideService(call, CurrentHeaders, { [addressHeader]: `${this.visitors++}` })
       : call
   }

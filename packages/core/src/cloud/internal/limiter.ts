@@ -45,7 +45,8 @@ const countCalls = (
 ): CountCall => {
   const name = service._tag
   const counts = countsOf(name, limits)
-  const isMutation = Service.optionsOf(service).kind === "mutation"
+  const { isUserOptional, kind } = Service.optionsOf(service)
+  const isMutation = kind === "mutation"
   let hasWarned = false
 
   return Effect.fnUntraced(function* (payload, request, identity, userId) {
@@ -73,10 +74,12 @@ const countCalls = (
     const origin = address ?? (identity._tag === "Client" ? identity.id : identity._tag)
     const id = callId ? KeyedOutcomes.macOf(callId) : ""
     let retryAfterMs = 0
-    for (const { calls, isAddress, keyOf, perMs } of counts) {
-      retryAfterMs = yield* decide(keyOf(payload, userId, origin), { calls, perMs, id })
+    for (const { by, calls, guestKeyOf, keyOf, perMs } of counts) {
+      const isGuest = !by && isUserOptional && userId === undefined
+      const key = isGuest ? guestKeyOf(origin) : keyOf(payload, userId, origin)
+      retryAfterMs = yield* decide(key, { calls, perMs, id })
       if (retryAfterMs === 0) continue
-      if (isAddress && address === undefined && !hasWarned) {
+      if ((isGuest || by === "address") && address === undefined && !hasWarned) {
         hasWarned = true
         yield* warnOfNoAddress(name)
       }
@@ -111,7 +114,9 @@ const countsOf = (name: string, limits: ReadonlyArray<Limit>) =>
         const key = by === "address" ? origin : by ? checked(name, by(payload as never)) : userId
         return digestOf(key)
       }
-      return { calls, isAddress, keyOf, perMs }
+      // A user's id may look like an address.
+      const guestKeyOf = cached((origin) => keyDigest(name, perMs, origin!, "guest", rank))
+      return { by, calls, guestKeyOf, keyOf, perMs }
     })
 
 const [cachedKeysMax, cachedLengthMax] = [5000, 128]

@@ -5,27 +5,24 @@ import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import type { GatewayOptions } from "../../GatewayOptions.ts"
+import { checkExposed } from "../exposed.ts"
 import * as Settings from "../settings.ts"
-import { warningsOfSameShape } from "../userKinds.ts"
 
 export type Deployment = Effect.Success<ReturnType<typeof make>>
 
 /** The settings of a gateway, with those of its HTTP server. */
-export const make = Effect.fnUntraced(function* (given: GatewayOptions) {
-  const { basePath = "", keepAliveTimeout, stopDelay, ...options } = given
-  const settings = yield* Settings.make(options)
-  const exposesData = settings.services.length + settings.collections.length > 0
+export const make = Effect.fnUntraced(function* (options: GatewayOptions) {
+  const { basePath = "", keepAliveTimeout, stopDelay } = options
   if (typeof basePath !== "string" || !/^(?:\/(?!\.+(?:\/|$))[\w.~-]+)*\/?$/.test(basePath))
     throw new TypeError(`the option basePath is a path like "/api", not "${basePath}"`)
+  const settings = yield* Settings.make(options)
+  const exposesData = settings.services.length + settings.collections.length > 0
   const hasProxy = settings.hosts.size > 0 || basePath !== ""
-  if (exposesData && hasProxy && options.authenticate === undefined) yield* warnOfNoLogin
   const closed = settings.services.find(needsUser)
   if (closed && options.authenticate === undefined)
     yield* Effect.logWarning(
       `${closed._tag} needs a user, but nobody can log in at this gateway; give it the option accounts or authenticate`
     )
-  if (typeof options.authenticate === "function")
-    for (const warning of warningsOfSameShape(settings.services)) yield* Effect.logWarning(warning)
   const isBalanced = exposesData && (hasProxy || !Address.isLoopback(settings.address))
   const delay = durationOf("stopDelay", stopDelay ?? (isBalanced ? "5 seconds" : 0))
   return {
@@ -57,11 +54,8 @@ export const checkMounted = (options: GatewayOptions): void => {
     throw new TypeError(
       `a mounted gateway cannot know who reaches its server; give it the option authenticate (a function, or "anyone")`
     )
+  checkExposed(Settings.servicesOf(options), options)
 }
-
-const warnOfNoLogin = Effect.logWarning(
-  `everyone who reaches the proxy of this gateway can use it without a login; give it the option authenticate (a function, or "anyone")`
-)
 
 const durationOf = (name: string, input: Duration.Input) => {
   const duration = Option.getOrUndefined(Duration.fromInput(input))

@@ -13,7 +13,7 @@ import type { Settings } from "../settings.ts"
 import { makeTelemetryMiddleware } from "../telemetry.ts"
 import { eventsType, type Exchange, isNavigation } from "./exchange.ts"
 import { type About, defectProblem, keepRefusal } from "./failures.ts"
-import { checkHost, checkOrigin, preflightHeadersFor } from "./origins.ts"
+import { checkHost, checkOrigin, checkProxy, preflightHeadersFor } from "./origins.ts"
 import { type Failure, Problem, toProblem } from "./problem.ts"
 import { failAtLimit } from "./resources.ts"
 import type { Route } from "./route.ts"
@@ -40,7 +40,9 @@ export const make = Effect.fnUntraced(function* (
     isOverLimit: boolean
   ): Effect.Effect<void, Failure> => {
     const problem =
-      (route?.allowsAnyHost ? undefined : checkHost(settings, exchange)) ??
+      (route?.allowsAnyHost
+        ? undefined
+        : (checkProxy(settings, exchange) ?? checkHost(settings, exchange))) ??
       checkOrigin(settings, exchange, route)
     if (problem !== undefined) return Effect.fail(problem)
     const preflightHeaders = preflightHeadersFor(exchange)

@@ -30,6 +30,7 @@ const shuttingDown = new Problem(503, "the gateway is shutting down; connect aga
 
 /** What the routes use of an `IncomingMessage`. */
 export interface RequestHead {
+  readonly httpVersion?: string
   readonly method?: string | undefined
   readonly url?: string | undefined
   readonly headers: IncomingHttpHeaders

@@ -20,6 +20,28 @@ export const checkHost = ({ hosts }: Settings, { request }: Exchange): Problem |
     : new Problem(421, `"${host}" is not a name of this gateway; add it to the option hosts`)
 }
 
+const proxyHeaders = [
+  "x-forwarded-for",
+  "forwarded",
+  "x-real-ip",
+  "x-forwarded-host",
+  "x-forwarded-proto",
+  "via"
+]
+
+export const hasProxyHeader = (exchange: Exchange): boolean =>
+  proxyHeaders.some((name) => exchange.header(name) !== undefined)
+
+/** A proxy makes a loopback address public (GW80). Unless configured, nginx adds no header, but uses HTTP/1.0. */
+export const checkProxy = ({ proxyHeader, proxyRefusal }: Settings, exchange: Exchange) => {
+  if (proxyRefusal === undefined) return undefined
+  const isForwarded =
+    hasProxyHeader(exchange) ||
+    exchange.request.httpVersion === "1.0" ||
+    (proxyHeader !== undefined && exchange.header(proxyHeader) !== undefined)
+  return isForwarded ? proxyRefusal : undefined
+}
+
 /** Rejects a cross-origin request unless `origins` or `crossSiteForms` admits it. Only the first gets CORS headers. */
 export const checkOrigin = (
   { crossSiteForms, origins, tls }: Settings,

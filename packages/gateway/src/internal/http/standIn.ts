@@ -15,6 +15,7 @@ import type { GatewayOptions } from "../../GatewayOptions.ts"
 import * as Deployment from "./deployment.ts"
 import * as Dispatcher from "./dispatcher.ts"
 import { eventsType, type Exchange } from "./exchange.ts"
+import { hasProxyHeader } from "./origins.ts"
 import { Problem } from "./problem.ts"
 import { makeResources } from "./resources.ts"
 import type { Route } from "./route.ts"
@@ -24,8 +25,6 @@ import { makeAddressOf } from "./visitors.ts"
 
 /** A quicker start keeps the port closed, at which any proxy takes the next gateway. No probe is that impatient. */
 const opensAfter = "2 seconds"
-
-const proxyHeaders = ["x-forwarded-for", "forwarded", "x-real-ip"]
 
 let onOptions: ((options: GatewayOptions) => void) | undefined
 
@@ -111,7 +110,7 @@ const listen = Effect.fnUntraced(function* (
     return Effect.flatMap(reason, (text) => Effect.fail(new Problem(503, text)))
   }
   const turnAway = (exchange: Exchange) => {
-    if (!proxyHeaders.some((name) => exchange.header(name) !== undefined)) return refuse(exchange)
+    if (!hasProxyHeader(exchange)) return refuse(exchange)
     const { method } = exchange.request
     if (method === "GET" || method === "HEAD") return Effect.sync(() => exchange.disconnect())
     // The proxy will not send it again, but its client may. The path stays as the client knows it.

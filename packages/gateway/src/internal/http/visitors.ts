@@ -23,13 +23,15 @@ export const TrustProxy = Context.Reference<Options["trustProxy"]>("@distri/gate
 
 /** For the shares of visitors, which every gateway keeps, also one that names no address to the nodes (FA22). */
 export const makeAddressOf = Effect.fnUntraced(function* (options: Options) {
-  const { proxyHeader, trustProxy = yield* TrustProxy } = options
+  const { proxyHeader = defaultHeader, trustProxy = yield* TrustProxy } = options
   const find = makeFinder({ proxyHeader, trustProxy })
+  const name = proxyHeader.toLowerCase()
   const bySocket = new WeakMap<object, string>()
   return ({ request: { headers, socket } }: Exchange) => {
-    const address = bySocket.get(socket) ?? find(socket.remoteAddress, headers).address
+    if (name in headers) return find(socket.remoteAddress, headers).address
     // Without a proxy, all requests of a socket have one address, which is slow to parse.
-    if (!trustProxy) bySocket.set(socket, address)
+    const address = bySocket.get(socket) ?? find(socket.remoteAddress, headers).address
+    bySocket.set(socket, address)
     return address
   }
 })
@@ -38,10 +40,8 @@ export const makeAddressOf = Effect.fnUntraced(function* (options: Options) {
 export const stampedAddressOf = (exchange: Exchange) => exchange.header(addressHeader)!
 
 export const withAddresses = Effect.fnUntraced(function* (dispatch: Dispatch, options: Options) {
-  const { basePath, hosts, proxyHeader, tls, trustProxy = yield* TrustProxy } = options
-  const find = makeFinder({ proxyHeader, trustProxy })
-  if (trustProxy === undefined && (proxyHeader || basePath || (hosts?.length && !tls)))
-    yield* warn(`this gateway seems to be behind a proxy; ${declareProxy}`)
+  const { trustProxy = yield* TrustProxy } = options
+  const find = makeFinder({ ...options, trustProxy })
   const warned = new Set<string>()
   const stamped: Dispatch = (exchange, isOverLimit) => {
     const { headers, socket } = exchange.request
@@ -60,13 +60,14 @@ export const withAddresses = Effect.fnUntraced(function* (dispatch: Dispatch, op
 const warn = (cause: string) =>
   Effect.logWarning(`the limits by address may count wrongly: ${cause}`)
 
-const declareProxy =
-  "all visitors behind it share one count until you set the option trustProxy (or DISTRI_TRUST_PROXY, with serve) to the addresses or the number of your proxies, or to 0 if there is none"
+const defaultHeader = "x-forwarded-for"
 
 /** `doubt` says why the address may not be the visitor's. It has no text of the request. */
-export const makeFinder = ({ proxyHeader = "x-forwarded-for", trustProxy }: Options) => {
-  const name = proxyHeader.toLowerCase()
-  const isListed = isAmong(typeof trustProxy === "object" ? trustProxy : [])
+export const makeFinder = ({ basePath, hosts, proxyHeader, tls, trustProxy }: Options) => {
+  const name = proxyHeader?.toLowerCase() ?? defaultHeader
+  const expectsProxy = Boolean(trustProxy ?? (proxyHeader || basePath || (hosts?.length && !tls)))
+  // Only a program on this machine can connect from a loopback address.
+  const isListed = isAmong(typeof trustProxy === "object" ? trustProxy : ["127.0.0.0/8", "::1"])
   const isTrusted = (ip: string | undefined, hops: number) =>
     typeof trustProxy === "number" ? hops < trustProxy : ip !== undefined && isListed(ip)
   const isPrivate = isAmong(privateRanges)
@@ -80,18 +81,27 @@ export const makeFinder = ({ proxyHeader = "x-forwarded-for", trustProxy }: Opti
       ip = ipIn(name === "forwarded" ? /(?:^|;) *for="?([^;"]*)/i.exec(entry)?.[1] : entry)
     }
     const address = ip === undefined ? "unknown" : networkOf(ip)
-    if (hops === 0 ? isTrusted(ip, 0) : ip === undefined) return { address, doubt: notNamed }
+    if (hops === 0 ? expectsProxy && isTrusted(ip, 0) : ip === undefined)
+      return { address, doubt: notNamed }
     if (ip === undefined) return { address, doubt: noSocket }
     if (typeof trustProxy === "number" && hops < trustProxy) return { address, doubt: tooFew }
     const isProxy =
       hops === 0
-        ? trustProxy !== 0 && (name in headers || "forwarded" in headers || "x-real-ip" in headers)
+        ? trustProxy !== 0 &&
+          (entries.length > 0 ||
+            "forwarded" in headers ||
+            "x-real-ip" in headers ||
+            (expectsProxy && trustProxy === undefined))
         : entries.length > 0 && isPrivate(ip)
-    return { address, doubt: isProxy ? (trustProxy ? notCovered : notTrusted) : undefined }
+    return {
+      address,
+      doubt: isProxy ? (trustProxy || hops > 0 ? notCovered : notTrusted) : undefined
+    }
   }
 }
 
-const notTrusted = `has the header of a proxy, but that address is not trusted; ${declareProxy}`
+const notTrusted =
+  "seems to come from a proxy that is not trusted; all visitors behind it share one count until you set the option trustProxy (or DISTRI_TRUST_PROXY, with serve) to the addresses or the number of your proxies, or to 0 if there is none"
 const notCovered =
   "names a further address, which is ignored; if it came from a proxy of yours, let the option trustProxy cover that too, and if from a visitor, nothing is wrong"
 const tooFew =

@@ -38,6 +38,17 @@ export const checkParty = (
   return Effect.fail(new Refusal(message, option))
 }
 
+const anonymousSignIn = new Refusal(
+  "it is from an anonymous sign-in; to admit anybody as a user, give Jwt the option allowAnonymous: true",
+  "allowAnonymous"
+)
+
+/** The claims are those of Supabase and Firebase (GW82). */
+export const refuseAnonymous = ({ firebase, is_anonymous }: Readonly<Record<string, unknown>>) =>
+  is_anonymous === true || Object(firebase).sign_in_provider === "anonymous"
+    ? Effect.fail(anonymousSignIn)
+    : Effect.void
+
 const quote = (value: unknown) => JSON.stringify(value)?.slice(0, 200) ?? "not set"
 
 /** The claims of a valid token, or `undefined` if none of `keys` has signed it. */

@@ -18,8 +18,10 @@ export const withLogin = (options: GatewayOptions, client: Client["Service"]): G
   const { accounts, hosts = [] } = options
   if (accounts === undefined) return options
   checkOptions(options)
-  if (options.authenticate !== undefined)
-    throw new TypeError("the option accounts takes the place of authenticate; remove one of them")
+  if (options.authenticate !== undefined || options.user !== undefined)
+    throw new TypeError(
+      "the option accounts takes the place of authenticate and user; remove one or the other"
+    )
   const named = accounts.origin && new URL(accounts.origin).hostname
   return {
     ...options,

@@ -1,0 +1,84 @@
+/** What a user has to prove: the address, and after a new password, that password. */
+import { type Client, Query, User } from "@distri/core"
+import { DistriNode } from "@distri/node"
+import { assert } from "@effect/vitest"
+import { admin } from "better-auth/plugins/admin"
+import { Cause, Effect, Schema } from "effect"
+import { vi } from "vitest"
+import { BetterAuth } from "../src/index.ts"
+import { emailAndPassword, live, Me, password, start, test } from "./program.ts"
+
+const Addressed = User.make(
+  "Me",
+  Schema.Struct({ id: Schema.String, sessionId: Schema.String, email: Schema.String })
+)
+const email = "ada@example.com"
+
+const mailbox = () => {
+  const links: Array<string> = []
+  return { links, mail: ({ url }: BetterAuth.Mail) => void links.push(url.split("/api/auth")[1]!) }
+}
+
+const edit = (documents: Client["Service"]["documents"], set: Record<string, boolean | string>) =>
+  documents.execute({ _tag: "UpdateDocuments", collection: "auth-user", filter: {}, set })
+
+test("[AC50] a user that requires email logs in only with a verified address", function* () {
+  const { links, mail } = mailbox()
+  const node = yield* start(BetterAuth.make(Addressed, { emailAndPassword, mail }))
+  assert.equal(yield* node.who((yield* node.signUp("ada")).login), 401)
+  yield* node.auth(links.pop()!)
+  const { login } = yield* node.signIn("ada")
+  assert.equal(yield* node.who(login), email)
+
+  // A session from before the address had to be verified.
+  yield* edit(node.documents, { emailVerified: false })
+  const { json } = yield* node.send("/call/Who", "", login)
+  assert.match(`${json.status} ${json.detail}`, /^403.*not verified; log in again/)
+  assert.equal((yield* node.signIn("ada")).status, 403)
+  yield* node.auth(links.pop()!)
+  assert.equal(yield* node.who(login), email)
+})
+
+test("[AC50] an optional email is absent until the address is verified", function* () {
+  const auth = BetterAuth.make(Me, { emailAndPassword })
+  const { documents, onNode, signUp } = yield* start(auth)
+  const { login } = yield* signUp("ada")
+  const identify = onNode(auth.authenticate({ token: undefined, cookies: {}, headers: login }))
+  assert.hasAllKeys(yield* identify, ["id", "sessionId"])
+  yield* edit(documents, { emailVerified: true })
+  assert.propertyVal(yield* identify, "email", email)
+})
+
+live("[AC50] without mail, a user that requires email stops the start", function* () {
+  const secret = DistriNode.secret()
+  vi.stubEnv("NODE_ENV", "")
+  const starting = start(BetterAuth.make(Addressed, { secret, emailAndPassword }))
+  const cause = yield* Effect.flip(Effect.sandbox(starting))
+  assert.match(Cause.pretty(cause), /option mail.*email: Schema.optional/)
+})
+
+test("[GW79] accounts name the type of their login", function* () {
+  const Staff = User.make("Staff", Schema.Struct({ id: Schema.String }))
+  const services = [Query.make("All", { user: Staff })]
+  const starting = start(BetterAuth.make(Me, {}), {}, { services })
+  assert.include(Cause.pretty(yield* Effect.flip(Effect.sandbox(starting))), "Staff.toLayer(")
+})
+
+test("[AC51] a new password ends the other sessions of its user", function* () {
+  const auth = BetterAuth.make(Me, { emailAndPassword, plugins: [admin()] })
+  const node = yield* start(auth)
+  const boss = yield* node.signUp("bo")
+  yield* edit(node.documents, { role: "admin" })
+  const [own, other] = [yield* node.signUp("ada"), yield* node.signIn("ada")]
+  const all = Effect.forEach([own, other, boss], ({ login }) => node.who(login))
+  const change = (currentPassword: string) =>
+    node.auth("/change-password", { currentPassword, newPassword: "another password" }, own.login)
+
+  assert.equal((yield* change("a wrong password")).status, 400)
+  assert.deepEqual(yield* all, [email, email, "bo@example.com"])
+  assert.equal((yield* change(password)).status, 200)
+  assert.deepEqual(yield* all, [email, 401, "bo@example.com"])
+  const byAdmin = { userId: own.json.user.id, newPassword: password }
+  assert.equal((yield* node.auth("/admin/set-user-password", byAdmin, boss.login)).status, 200)
+  assert.deepEqual(yield* all, [401, 401, "bo@example.com"])
+})
