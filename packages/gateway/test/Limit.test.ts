@@ -55,9 +55,10 @@ test("[RT6] beyond a limit the status is 429 with Retry-After, and a page gets T
   assert.deepEqual([yield* askAs(bearer("bob")), yield* askAs(), yield* askAs()], [200, 200, 429])
 })
 
+const from = (address: string) => ({ "x-forwarded-for": address })
+
 test("[RT14] [GW61] without by, each guest has a count, also behind a proxy on this machine", function* () {
   const { send } = yield* start
-  const from = (address: string) => ({ "x-forwarded-for": address })
   const callers = [from("192.0.2.1"), from("192.0.2.1"), from("192.0.2.2"), bearer("192.0.2.1")]
   const replies = yield* Effect.forEach(callers, (headers) => send("GET /ask", undefined, headers))
   assert.deepEqual(

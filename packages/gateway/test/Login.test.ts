@@ -1,6 +1,6 @@
 import { Client } from "@distri/core"
 import { assert } from "@effect/vitest"
-import { Cause, Effect, Fiber, Layer, Queue, Stream } from "effect"
+import { Cause, Effect, Fiber, Queue, Stream } from "effect"
 import { once } from "node:events"
 import { long } from "../../harness/tags.ts"
 import * as GatewayClient from "../src/GatewayClient.ts"

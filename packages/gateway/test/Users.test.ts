@@ -207,10 +207,11 @@ test("[GW79] a gateway does not start with a service for another type of user th
   }
 })
 
+const answer = () => Effect.succeed("secret")
+
 testBoth("[GW79] a lookup says who has the other type, on each way in", function* (how) {
   const { Staff, services } = staffWith({})
   const [Report, Rows, Totals, Import] = services
-  const answer = () => Effect.succeed("secret")
   const node = CloudNode.layer(RpcGroup.make(...services), { listen: "127.0.0.1:0" }).pipe(
     Layer.provide([Report.toLayer(answer), Totals.toLayer(answer), Import.toLayer(answer)]),
     Layer.provide(Rows.toLayer(() => Stream.make("secret"))),

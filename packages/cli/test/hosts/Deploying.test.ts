@@ -102,6 +102,9 @@ it.each(["_gitignore", "_dockerignore"])("[DP7] %s has the secrets and backups",
 const trialOfOne: Deployment = (dotEnv) =>
   Deployments.singleCompose({ ...dotEnv, DISTRI_STORAGE: "/storage" })
 
+const trialOfThree: Deployment = (dotEnv) =>
+  Deployments.systemd({ ...dotEnv, DISTRI_STORAGE: "/storage" })
+
 describe("docs/operating/deploying.md", () => {
   beforeEach((context) => Hosts.skipIfUnavailable(context))
 
@@ -127,9 +130,7 @@ describe("docs/operating/deploying.md", () => {
   long(it.live)("[DP9] on three machines, the dashboard listens only on loopback", () =>
     Effect.gen(function* () {
       const program = { main: "main.ts", write: GrownTemplate.write }
-      const withStorage: Deployment = (dotEnv) =>
-        Deployments.systemd({ ...dotEnv, DISTRI_STORAGE: "/storage" })
-      for (const node of (yield* deploy(withStorage, program)).started) {
+      for (const node of (yield* deploy(trialOfThree, program)).started) {
         const line = yield* Effect.promise(() => node.printed(/the dashboard listens on \S+\s/))
         assert.include(String(line), "http://127.0.0.1:7300")
       }

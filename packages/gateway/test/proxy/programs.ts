@@ -27,7 +27,6 @@ if (process.argv[1] === import.meta.filename) {
   const { layer, options } = withOptionsOf(() =>
     Gateway.layer({
       listen,
-      authenticate: "anyone",
       basePath: "/api",
       // nginx does not probe `/health/ready`, so a delay would only lengthen the check.
       stopDelay: 0,
