@@ -13,6 +13,7 @@ import * as fs from "node:fs"
 import { homedir } from "node:os"
 import { dirname, join } from "node:path"
 import type { Key } from "../KeyFile.ts"
+import * as Gcm from "./gcm.ts"
 import { Environment } from "./machine.ts"
 
 /** Provides nothing unless `key` is the cloud key. While that is rotated, it has two signers. */
@@ -72,51 +73,15 @@ const readOrCreate = (file: string) => {
   return text
 }
 
-const [nonceBytes, tagBytes] = [12, 16]
-
-/**
- * Counts up from a random start. One key seals every outcome of a cloud, and random nonces are safe for only 2^32.
- * The result is valid until the next call.
- */
-const makeNonces = () => {
-  const nonce = crypto.randomBytes(nonceBytes)
-  return () => {
-    nonce.writeUIntBE((nonce.readUIntBE(6, 6) + 1) % 2 ** 48, 6, 6)
-    return nonce
-  }
-}
-
 const makeSecret = (material: string): Secret => {
   const derive = (use: string) =>
     Buffer.from(crypto.hkdfSync("sha256", material, "", `distri/outcome/${use}/1`, 32))
-  const macKey = derive("mac").toString("hex")
-  // A cipher takes several times as long to start from bytes.
-  const sealKey = crypto.createSecretKey(derive("seal"))
-  const nextNonce = makeNonces()
+  const [macKey, sealKey] = [derive("mac").toString("hex"), derive("seal")]
   return {
     id: derive("id").toString("base64url", 0, 6),
     // SHA-3 needs no HMAC, which costs twice as much in Node.js: a key as the prefix is enough.
     mac: (text) => crypto.hash("sha3-256", macKey + text, "base64url"),
-    seal: (text, context) => {
-      const nonce = nextNonce()
-      const cipher = crypto.createCipheriv("aes-256-gcm", sealKey, nonce)
-      cipher.setAAD(Buffer.from(context))
-      const parts = [nonce, cipher.update(text), cipher.final(), cipher.getAuthTag()]
-      return Buffer.concat(parts).toString("base64url")
-    },
-    open: (sealed, context) => {
-      const bytes = Buffer.from(sealed, "base64url")
-      try {
-        const nonce = bytes.subarray(0, nonceBytes)
-        const cipher = crypto.createDecipheriv("aes-256-gcm", sealKey, nonce, {
-          authTagLength: tagBytes
-        })
-        cipher.setAAD(Buffer.from(context)).setAuthTag(bytes.subarray(-tagBytes))
-        const text = cipher.update(bytes.subarray(nonceBytes, -tagBytes))
-        return Buffer.concat([text, cipher.final()]).toString()
-      } catch {
-        return undefined
-      }
-    }
+    seal: Gcm.makeSeal(sealKey),
+    open: (sealed, context) => Gcm.open(sealKey, sealed, context)
   }
 }

@@ -13,7 +13,7 @@ export const fingerprintOf = ({ key, service }: CallId): number =>
   Fingerprint.of(`keyed ${service} ${key}`)
 
 /** With the key, so that equal payloads do not look alike. */
-const textOf = ({ fingerprint, key }: CallId) => `${fingerprint} ${key}`
+const textOf = (id: CallId) => (id.text ??= `${id.fingerprint} ${id.key}`)
 
 export const macOf = (id: CallId, secret: Secret = id.keyring()[0]): string => {
   if (id.mac?.secret !== secret) id.mac = { secret, text: secret.mac(textOf(id)).slice(0, 12) }

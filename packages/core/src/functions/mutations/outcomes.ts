@@ -66,6 +66,8 @@ export interface CallId {
   readonly marks: string
   /** Where its outcome is stored: under `key`, or in the slot that a generated key names. */
   readonly place: Pick<Mutation, "key" | "seq" | "fingerprint">
+  /** What `keyedOutcomes.ts` authenticates, once it has needed that. */
+  text?: string
   /** The last result of `KeyedOutcomes.macOf`, which a limit and the commit both need. */
   mac?: { readonly secret: Secret; readonly text: string }
 }
