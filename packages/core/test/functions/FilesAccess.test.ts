@@ -64,7 +64,10 @@ const start = Effect.gen(function* () {
     ById.toLayer((fileId) => textOf({ fileId, name: "a", type: "text/plain", size: 0 }))
   )
   const Api = RpcGroup.make(Send, Read, ForGuests, Own, Relay, Echo, Nested, Items, ById)
-  const { context } = yield* startNode(Api, handlers, { collections: [Shares, Scans] })
+  const { context } = yield* startNode(Api, handlers, {
+    collections: [Shares, Scans],
+    database: (caller) => caller._tag === "Client" && caller.name === "export"
+  })
   const client = yield* clientAs(cloudKey)
   const file = yield* ada(client.upload(Send, { file: fileOf("secret") }))
   const store = (
@@ -137,11 +140,15 @@ test("[FI16] a job or a route reads a file only if the user for whom it acts may
   assert.deepEqual(yield* route, ["for nobody", "secret", "secret", "secret"])
 })
 
-test("[FI17] only a key that is trusted with users reads a file by its id", function* () {
+test("[FI17] only a key that is trusted with users or the database reads a file by its id", function* () {
   const { fileId, size } = (yield* start).file
   const read = Effect.fnUntraced(function* (name: string) {
     const bytes = (yield* clientAs(keyOf(name))).stream(ReadFile, { fileId, start: 0, end: size })
     return yield* tagOf(Stream.mkString(Stream.decodeText(bytes)))
   })
-  assert.deepEqual([yield* read("gateway"), yield* read("shop")], ["secret", "NotAuthorized"])
+  assert.deepEqual(yield* Effect.forEach(["gateway", "export", "shop"], read), [
+    "secret",
+    "secret",
+    "NotAuthorized"
+  ])
 })
