@@ -6,8 +6,7 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 
 const settings = await DistriNode.settings()
-// A peer is a client, and by default clients may use the database.
-const Node = CloudNode.layer(PeerServices, { ...settings, database: "nodes" }).pipe(
+const Node = CloudNode.layer(PeerServices, settings).pipe(
   Layer.provide(PeerServices.layer),
   Layer.provide(DistriNode.layer)
 )

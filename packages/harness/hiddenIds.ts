@@ -2,6 +2,7 @@
 import { assert } from "@effect/vitest"
 import { Context, Effect, Schedule } from "effect"
 import { KeepFreeMs } from "../core/src/database/node/internal/fileRecords.ts"
+import { rawOf } from "../core/src/database/node/RawDatabase.ts"
 import { Database, Files } from "../core/src/index.ts"
 import { StandIn } from "../core/src/storage/Storage.ts"
 import type { Value } from "../store/src/value/Value.ts"
@@ -55,7 +56,7 @@ const collections = ["notes", "pages", "distri--cluster-drawn"]
 /** Stores files, and hides their ids. Returns the keys of all but one, which is in no document. */
 export const hideFiles = Effect.fnUntraced(function* (node: Node, count: number, seed: number) {
   const { below } = drawer(seed)
-  const { documents } = Context.get(node, Database)
+  const { documents } = rawOf(Context.get(node, Database))
   const put = Effect.map(Effect.provide(Files.put(fileOf("a")), node), ({ fileId }) => fileId)
   const add = (collection: string, document: Record<string, Value>) =>
     documents.execute({ _tag: "AddDocument", collection, document })
@@ -72,7 +73,7 @@ export const hideFiles = Effect.fnUntraced(function* (node: Node, count: number,
 
 /** The node's day must be short. */
 export const assertKept = Effect.fnUntraced(function* (node: Node, keys: Array<string>) {
-  const { documents } = Context.get(node, Database)
+  const { documents } = rawOf(Context.get(node, Database))
   const { objects } = (yield* StandIn)!
   const stored = () => [...objects.keys()].filter((key) => key.startsWith("files/"))
   const until = (left: number) =>

@@ -200,7 +200,7 @@ it.live("[DA34] shows failures to the operator, and not to a client or a handler
     assert.notInclude(yield* send("/call/Spy", null), "failures")
     assert.match(
       (yield* list({ service: "Spy", kind: "defect" }))[0]!.message,
-      /ListFailures|closed|rules/
+      /calls a built-in service/
     )
   })
 )

@@ -20,7 +20,7 @@ const waitingMails = stored("distri-auth-mails")
 test("[AC35] [AC36] a mail that fails is sent again, and waits encrypted", function* () {
   const links: Array<string> = []
   const mail = ({ url }: BetterAuth.Mail) =>
-    Client.use(({ documents }) => documents.count("auth-user")).pipe(
+    Client.use(({ documents }) => asSystem(documents.count("auth-user"))).pipe(
       Effect.andThen(() => (links.push(url) < 3 ? Effect.fail("no stamp") : Effect.void))
     )
   const { onNode, signUp } = yield* start(BetterAuth.make(Me, { ...strict, mail }))

@@ -15,6 +15,7 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
+import { existsSync } from "node:fs"
 import { readCloudKey } from "./ClientKey.ts"
 import { type AddressFlag, clientLayer, seeds } from "./Connection.ts"
 import * as Files from "./Files.ts"
@@ -36,6 +37,11 @@ export const invite = Command.make(
     )
   },
   Effect.fnUntraced(function* ({ name, validFor }) {
+    // A peer would get the rights of that key. The nodes refuse any other name that they trust, at the enrolment.
+    if (name === "gateway" || existsSync(`${name}.key`))
+      return yield* failCommand(
+        `${name} is the name of a client key; invite the peer under another name`
+      )
     const nodes = yield* seeds
     const line = yield* Invite.make(name, yield* readCloudKey, { nodes, validFor })
     yield* report({ name, invite: line }, line)

@@ -75,6 +75,12 @@ it.live("invite, enrol, share, peers and view take a file to another peer and ba
   })
 )
 
+it.live("[AC16] invite refuses the name of the gateway's key", () =>
+  Effect.map(commands().error("invite gateway"), (error) =>
+    assert.include(error, "is the name of a client key")
+  )
+)
+
 it.live("enrol asks for an invite in UTF-8", () =>
   Effect.map(
     commands().error("enrol", { stdin: Buffer.from("\uFEFFinvite", "utf16le") }),

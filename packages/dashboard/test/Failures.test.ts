@@ -26,7 +26,7 @@ const start = Effect.gen(function* () {
   const node = CloudNode.layer(RpcGroup.make(Book), { listen: "127.0.0.1:0", name: "a" })
   const context = yield* Layer.build(Layer.provide(node, [book, Logger.layer([])]))
   const seeds = [Context.get(context, CloudNode).address]
-  const client = Context.get(yield* Layer.build(Client.layer({ seeds })), Client)
+  const client = Context.get(yield* Layer.build(Client.layer({ seeds, operator: true })), Client)
   const fail = (id: string) => Effect.flip(client.call(Book, undefined)).pipe(Me.as({ id }))
   return { client, fail, url: yield* startDashboard(client, { token }) }
 })

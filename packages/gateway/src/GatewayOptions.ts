@@ -115,7 +115,7 @@ export interface GatewayOptions<U extends User = User, E = never, R = never, Rou
    */
   readonly authorize?: (user: U, permission: Permission) => boolean
   /**
-   * The bearer token with which a scraper reads `/metrics`: at least 16 characters. If the nodes are closed, nothing
+   * The bearer token with which a scraper reads `/metrics`: at least 16 characters. If the nodes have users, nothing
    * else may. Default: `DISTRI_METRICS_TOKEN`.
    */
   readonly metricsToken?: string | undefined

@@ -1,9 +1,10 @@
 /** A node and its peers in this process, on real TLS and real folders. */
-import { CloudNode, Peer, PeerLimits, PeerServices } from "@distri/core"
+import { CloudNode, Peer, PeerLimits, PeerServices, Service, User } from "@distri/core"
 import * as Context from "effect/Context"
 import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
+import * as Schema from "effect/Schema"
 import { randomBytes } from "node:crypto"
 import * as path from "node:path"
 import { DistriNode, Invite, KeyFile, NodePeer } from "../../node/src/index.ts"
@@ -17,6 +18,9 @@ export const cloudKeyOf = (secret: string) =>
 /** The relay cuts a download of 16 MiB several times. */
 const limits = { relayBytesPerSecond: Infinity, relayBytesMax: 5_000_000 }
 
+class Me extends User.make("Me", Schema.Struct({ id: Schema.String }), { trust: ["proxy"] }) {}
+class Ping extends Service.make("Ping", { user: Me }) {}
+
 /** All folders are under `root`. Reusing `root` restores the same cloud and peers. */
 export const startCloud = Effect.fnUntraced(function* (given?: string, secret = newSecret()) {
   const root = given ?? (yield* newFolder)
@@ -28,8 +32,8 @@ export const startCloud = Effect.fnUntraced(function* (given?: string, secret = 
     leaveOnStop: false,
     log: { segmentBytes: 128 * 1024 }
   }
-  const services = yield* CloudNode.layer(PeerServices, options).pipe(
-    Layer.provide(PeerServices.layer),
+  const services = yield* CloudNode.layer(PeerServices.add(Ping), options).pipe(
+    Layer.provide([PeerServices.layer, Ping.toLayer(() => Effect.void)]),
     Layer.provide(Layer.succeed(PeerLimits, { ...(yield* PeerLimits), ...limits })),
     Layer.provideMerge(DistriNode.layerKey(secret)),
     Layer.build

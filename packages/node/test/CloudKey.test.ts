@@ -32,7 +32,9 @@ const startNode = Effect.fnUntraced(function* (
 ) {
   const scope = yield* Scope.fork(yield* Effect.scope)
   const options = { name, listen: "127.0.0.1:0", seeds, log: { tick: "20 millis" } } as const
-  const Node = CloudNode.layer(RpcGroup.make(), options).pipe(Layer.provide(withKey(key)))
+  const Node = CloudNode.layer(RpcGroup.make(), { ...options, database: () => true }).pipe(
+    Layer.provide(withKey(key))
+  )
   const node = Context.get(yield* Layer.buildWithScope(Node, scope), CloudNode)
   return { ...node, stop: Scope.close(scope, Exit.void) }
 })

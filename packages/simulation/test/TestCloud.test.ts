@@ -98,6 +98,27 @@ it.effect("logs the defect of a handler, and nothing else", () => {
   )
 })
 
+it.effect("[AC14] a callers function applies, and a test can call with any client key", () => {
+  class Bill extends Service.make("Bill", {
+    callers: (caller) => caller._tag === "Client" && caller.name === "shop"
+  }) {}
+  return Effect.gen(function* () {
+    const clients = [yield* Client, yield* TestCloud.client("web"), yield* TestCloud.client("shop")]
+    const admitted = yield* Effect.forEach(clients, ({ call }) =>
+      Effect.isSuccess(call(Bill, undefined))
+    )
+    assert.deepEqual(admitted, [false, false, true])
+  }).pipe(
+    Effect.scoped,
+    Effect.provide(
+      TestCloud.layer(
+        [Bill],
+        Bill.toLayer(() => Effect.void)
+      )
+    )
+  )
+})
+
 it("names a wrong argument, and requires every handler", () => {
   assert.throws(() => TestCloud.layer(Greet as never, greet), "a list of services")
   // @ts-expect-error `Visit` has no handler.

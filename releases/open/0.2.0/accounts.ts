@@ -1,7 +1,7 @@
 /** Accounts by better-auth: users, an organisation, API keys, and the logins that hold or have ended. */
 import { apiKey } from "@better-auth/api-key"
 import { organization } from "better-auth/plugins/organization"
-import { db, Query } from "distri"
+import { asSystem, db, Query } from "distri"
 import { BetterAuth } from "distri/better-auth"
 import { Effect, Schema } from "effect"
 import * as assert from "node:assert/strict"
@@ -16,7 +16,10 @@ process.env["DISTRI_SECRET"] = "A public secret, only for the record of 0.2.0"
 export const auth = BetterAuth.make(Me, {
   emailAndPassword: { enabled: true },
   rateLimit: { enabled: false },
-  plugins: [organization(), apiKey({ rateLimit: { enabled: false } })]
+  plugins: [
+    organization(),
+    apiKey({ enableSessionForAPIKeys: true, rateLimit: { enabled: false } })
+  ]
 })
 
 export class WhoAmI extends Query.make("WhoAmI", {
@@ -31,7 +34,7 @@ export class WhoAmI extends Query.make("WhoAmI", {
 
 export const whoAmI = WhoAmI.toLayer(function* () {
   const { id, sessionId } = yield* Me
-  const seats = yield* db(auth.collections.member).find({ filter: { userId: id } })
+  const seats = yield* asSystem(db(auth.collections.member).find({ filter: { userId: id } }))
   const roles = seats.map(({ organizationId, role }) => `${role} of ${organizationId}`)
   return { id, sessionId, roles }
 })

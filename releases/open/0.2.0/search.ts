@@ -12,7 +12,8 @@ export class Tickets extends Collection.make("tickets", {
     subject: Schema.String,
     notes: Schema.Array(Schema.String)
   }),
-  indexes: [{ name: "search", keys: ["orgId", "subject.$words", "notes.$words"] }]
+  indexes: [{ name: "search", keys: ["orgId", "subject.$words", "notes.$words"] }],
+  open: true
 }) {}
 
 export class Contacts extends Collection.make("contacts", {
@@ -27,7 +28,8 @@ export class Contacts extends Collection.make("contacts", {
     { name: "name", keys: ["orgId", "name.$folded"] },
     { name: "email", keys: ["orgId", "email.$folded.$sparse"], unique: true },
     { name: "badges", keys: ["badges"], unique: true }
-  ]
+  ],
+  open: true
 }) {}
 
 const Words = Schema.Struct({ orgId: Schema.String, text: Schema.String })

@@ -78,6 +78,8 @@ export const withClient = <A, E, R>(
     )
   )
 
+const database: Place["database"] = ({ _tag }) => _tag === "Client"
+
 /** Starts the nodes, runs the program with the services of the first and a client, and stops them. */
 export const onCloud = <Provided, A, E, R>(
   { clientKey, cluster, key, node }: Cloud<Provided>,
@@ -89,7 +91,11 @@ export const onCloud = <Provided, A, E, R>(
     const together = yield* Scope.fork(yield* Effect.scope, "parallel")
     const contexts = yield* Effect.forEach(
       yield* places,
-      (place) => Layer.buildWithScope(onPlatform(node(place), key), together),
+      (place) =>
+        Layer.buildWithScope(
+          onPlatform(node(clientKey ? { database, ...place } : place), key),
+          together
+        ),
       { concurrency: "unbounded" }
     )
     const nodes = contexts.map((context) => ({

@@ -44,5 +44,6 @@ runNode(
     SessionName.toLayer(nameOf),
     visit,
     feed
-  )
+  ),
+  { database: () => true }
 )

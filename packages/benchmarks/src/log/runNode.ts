@@ -32,7 +32,7 @@ export const runNode = <Rpcs extends Rpc.Any>(
   handlers: Layer.Layer<Rpc.ToHandler<Rpcs> | MiddlewareOf<Rpcs>>,
   moreOptions: Pick<
     CloudNodeOptions<unknown>,
-    "backup" | "collections" | "databaseLimits" | "engine" | "storage"
+    "backup" | "collections" | "database" | "databaseLimits" | "engine" | "storage"
   > = {}
 ) => {
   const node = Layer.provide(

@@ -10,11 +10,14 @@ import { AddTenant, Member, Open, Page, Ruled, Services, ticketsOfTenant } from 
 const { Int, String: Text, Struct } = Schema
 const document = Struct({ _id: Text, org: Text, number: Int, title: Text })
 
-const sessions = db(Collection.make("sessions", { document: Struct({ _id: Text }) }))
+const sessions = db(Collection.make("sessions", { open: true, document: Struct({ _id: Text }) }))
 const seats = db(
-  Collection.make("seats", { document: Struct({ _id: Text, orgs: Schema.Array(Text) }) })
+  Collection.make("seats", {
+    open: true,
+    document: Struct({ _id: Text, orgs: Schema.Array(Text) })
+  })
 )
-const notes = db(Collection.make("notes", { document }))
+const notes = db(Collection.make("notes", { open: true, document }))
 const Tickets = Collection.make("tickets", {
   document,
   indexes: [{ name: "org", keys: ["org", "number"] }]

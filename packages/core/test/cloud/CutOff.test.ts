@@ -45,7 +45,7 @@ long(test)(
   "[DB30][FN10] a client with one connection leaves a voter, and a replica, that is cut off",
   function* (cloud) {
     const [voter] = yield* followersOf(cloud)
-    yield* cloud.network.start(4, [1], { log: { tick: 100 } })
+    yield* cloud.network.start(4, [1], { log: { tick: 100 }, database: () => true })
     const shown = yield* Effect.forEach([connect([voter!]), connect([4])], followAll)
     yield* Effect.sleep("2 seconds")
     yield* cutOff(cloud, voter!, 4)
@@ -62,7 +62,7 @@ long(test)(
   "[DB30][FN10] a client finds another seed if its node has never reached the cloud",
   function* (cloud) {
     yield* cutOff(cloud, 4)
-    yield* cloud.network.start(4, [1], { log: { tick: 100 } })
+    yield* cloud.network.start(4, [1], { log: { tick: 100 }, database: () => true })
     const reader = yield* connect([4])
     yield* Effect.sleep("1 second")
     yield* reader.registerNode(address(1))
@@ -126,7 +126,7 @@ long(test)(
   function* (cloud) {
     yield* Effect.andThen(cloud.set("x", 1), Effect.sleep("5 seconds"))
     const others = yield* Effect.forEach([2, 3], (port) =>
-      cloud.network.start(port, [1], { log: { tick: 100 } })
+      cloud.network.start(port, [1], { log: { tick: 100 }, database: () => true })
     )
     yield* Effect.forEach(others, (node) => until(node, ({ survives }) => survives === 1))
     yield* cutOff(cloud, 1)

@@ -35,7 +35,7 @@ simulated(
     const bucket = new MemoryBucket()
     return Effect.gen(function* () {
       const options = { listen: address(1), collections: [Albums, Orgs, Scans] }
-      yield* CloudNode.layer(Api.add(Close), options).pipe(
+      yield* CloudNode.layer(Api.add(Close), { ...options, database: () => true }).pipe(
         Layer.provide([handlers, closing, Layer.succeed(KeepFreeMs, 4000)]),
         Layer.build
       )

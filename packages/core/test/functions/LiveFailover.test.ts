@@ -150,6 +150,7 @@ long(test)(
   "[FN8] a node that restores a snapshot repeats its runs",
   function* ({ network, probe }) {
     const nodes = yield* network.startAll([11, 12, 13], {
+      database: () => true,
       cluster: "small",
       log: { retainedMaxBytes: 2 ** 20 }
     })
@@ -213,7 +214,7 @@ test("[FN7] results follow a cloud that has started a new log", function* ({
   const results: Array<Query.Result<number>> = []
   yield* client.subscribe(Count, x, (result) => results.push(Result.getOrThrow(result)))
   yield* client.synced
-  yield* Effect.andThen(nodes[0]!.crash, network.start(1, []))
+  yield* Effect.andThen(nodes[0]!.crash, network.start(1, [], { database: () => true }))
   yield* client.synced
   assert.deepEqual(
     results.map(({ value }) => value),

@@ -29,7 +29,7 @@ type Seat = { readonly _id: string; readonly orgs: ReadonlyArray<string> }
 type Pick = <A>(...choices: ReadonlyArray<A>) => A
 type Use = (collection: any) => Step
 
-const model = db(Collection.make("model", ticketOptions))
+const model = db(Collection.make("model", { ...ticketOptions, open: true }))
 const users = ["ada", "amy", "bob"]
 
 /** Each as a filter, and as a predicate. */

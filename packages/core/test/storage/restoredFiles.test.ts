@@ -18,6 +18,7 @@ long(simulated)("[FI6] a moment is restored with a deleted file that no backup h
   Effect.gen(function* () {
     const { storage } = (yield* StandIn)!
     const node = yield* CloudNode.layer(Api, {
+      database: () => true,
       listen: address(1),
       collections: [Albums],
       backup: { cron: "0 3 1 6 *", zone: "UTC", continuous: true }

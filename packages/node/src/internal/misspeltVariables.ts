@@ -26,6 +26,7 @@ export const findMisspelt = Effect.fnUntraced(function* (variable: keyof typeof 
   if (environment[variable] !== undefined) return undefined
   const misspelt = Object.keys(environment).find(
     (name) =>
+      environment[name] !== undefined &&
       name.toUpperCase().startsWith(prefix) &&
       similarName(name.slice(prefix.length), spellings[variable])
   )

@@ -38,10 +38,10 @@ const handlers = Layer.mergeAll(
 // The test's process has ended.
 process.on("disconnect", () => process.exit(1))
 
-CloudNode.layer(
-  RpcGroup.make(Draw, Count, CountHeld, CountAs, Heap),
-  await DistriNode.settings()
-).pipe(
+CloudNode.layer(RpcGroup.make(Draw, Count, CountHeld, CountAs, Heap), {
+  ...(await DistriNode.settings()),
+  database: () => true
+}).pipe(
   Layer.tap(() => Effect.sync(() => process.send?.("ready"))),
   Layer.provide([handlers, DistriNode.layer]),
   Layer.launch,

@@ -59,6 +59,13 @@ it.live("[PE14] an invite that is altered, expired or of another cloud enrols no
   })
 )
 
+it.live("[AC16] no peer enrols under a name that the node trusts with users", () =>
+  Effect.gen(function* () {
+    const { enrol } = yield* startCloud()
+    assert.strictEqual(yield* tagOf(enrol("proxy")), "NameInUse")
+  })
+)
+
 it.live("a peer that the cloud refuses takes no more views", () =>
   Effect.gen(function* () {
     const { join, seeds, services } = yield* startCloud()

@@ -37,9 +37,13 @@ for (let at = 0, seed = Number(SEED); at < Number(RUNS); at++, seed++)
         livenessPhase: "20 seconds",
         rounds: 70,
         node: ({ address: listen, others: seeds }) =>
-          CloudNode.layer(Api, { listen, seeds, collections: [Albums], data: "/data" }).pipe(
-            Layer.provide([handlers, Layer.succeed(KeepFreeMs, keepMs)])
-          ),
+          CloudNode.layer(Api, {
+            listen,
+            seeds,
+            collections: [Albums],
+            data: "/data",
+            database: () => true
+          }).pipe(Layer.provide([handlers, Layer.succeed(KeepFreeMs, keepMs)])),
         client: ({ nodes: seeds, untilEnd }) =>
           untilEnd(round(uploaded)).pipe(
             Me.as({ id: "ada" }),

@@ -20,8 +20,6 @@ import * as NodePart from "../NodePart.ts"
 
 type Services = ReadonlyMap<string, Rpc.Any>
 
-const hasUser = (service: Rpc.Any) => Service.optionsOf(service as Service.Any).user !== undefined
-
 /** `guarded`: the built-in services that may show or change documents. */
 export const make = (
   { collections: given = [] }: CloudNodeOptions,
@@ -30,9 +28,12 @@ export const make = (
   context: Context.Context<never>
 ): Gate => {
   const ruled = ruledIn(context)
+  const users = [...offered.values()].flatMap(
+    (each) => Service.optionsOf(each as Service.Any).user ?? []
+  )
   const hasUsers =
     providedIn(context).length > 0 ||
-    [...offered.values()].some(hasUser) ||
+    users.length > 0 ||
     NodePart.provided().some((part) => part.hasUsers)
   // JavaScript may give one collection without a list.
   const collections = [given].flat()
@@ -47,6 +48,7 @@ export const make = (
   return new Gate({
     hasUsers,
     ruled,
+    trusted: new Set(users.flatMap(({ trust }) => trust)),
     open: collections.flatMap(({ collection, needsNoRules }) => (needsNoRules ? [collection] : [])),
     listed: hasUsers ? new Set(collections.map(({ collection }) => collection)) : undefined,
     warn: (message) => void Effect.runForkWith(context)(Effect.logWarning(message)),

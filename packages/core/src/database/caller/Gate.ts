@@ -36,6 +36,8 @@ export interface Options {
   readonly open: Iterable<string>
   /** All that a node with users lists. It creates only those with their indexes. */
   readonly listed?: ReadonlySet<string> | undefined
+  /** The names of the client keys that may vouch for a user. */
+  readonly trusted: ReadonlySet<string>
   readonly warn: (message: string) => void
   /** The collections that a call would use. Undefined for a service that gives no access to documents. */
   readonly usedBy: (service: string, request: CallRequest) => Effect.Effect<Used> | undefined
@@ -119,6 +121,7 @@ export const CurrentGate = Context.Reference("@distri/core/Gate", {
       ruled: new Set(),
       open: [],
       hasUsers: false,
+      trusted: new Set(),
       warn: () => {},
       usedBy: () => undefined
     })

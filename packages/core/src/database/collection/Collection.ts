@@ -165,7 +165,7 @@ export interface Options<
   readonly triggers?: ReadonlyArray<
     Trigger | { readonly name: Trigger; readonly on?: ReadonlyArray<TriggerAction> }
   >
-  /** Says that it needs no rules, since every handler may use all its documents. A closed node demands one of both. */
+  /** Says that it needs no rules, since every handler may use all its documents. A node with users demands one of both. */
   readonly open?: boolean
 }
 

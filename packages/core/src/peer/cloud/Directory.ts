@@ -149,6 +149,8 @@ export class Directory extends Context.Service<
   { readonly [Name in keyof CollectionsByName]: Collection.Client<CollectionsByName[Name]> } & {
     /** The name of the cloud. */
     readonly cloud: string
+    /** Whether this node lets the client key `name` vouch for a user. */
+    readonly isTrusted: (name: string) => boolean
     /** Waits until the collections exist. */
     readonly awaitCollections: Effect.Effect<void>
     /** Applies all of the operations, or none. */
@@ -163,7 +165,7 @@ export class Directory extends Context.Service<
     Directory,
     Effect.gen(function* () {
       // `time` is optional in the type only: `Database.layer` provides it.
-      const { documents, time = Clock.currentTimeMillis } = yield* Database
+      const { documents, host, time = Clock.currentTimeMillis } = yield* Database
       const { local } = yield* LogMember
       const creationFiber = yield* Collections.ensure(Object.values(collections))
       // A document that does not decode fails the read, because a grant, name or key must not look absent.
@@ -176,6 +178,7 @@ export class Directory extends Context.Service<
       return Directory.of({
         ...(clients as unknown as Pick<Directory["Service"], keyof CollectionsByName>),
         cloud: local.info.cluster,
+        isTrusted: (name) => host!.gate.options.trusted.has(name),
         awaitCollections: Fiber.join(creationFiber),
         commit: (...unencoded) =>
           Effect.flatMap(Effect.all(unencoded), (operations) =>

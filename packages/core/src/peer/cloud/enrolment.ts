@@ -65,14 +65,15 @@ export const renew = Effect.fnUntraced(function* (card: Signed) {
 
 /** Verifies a peer's card. Returns the operations that store it: none if it is already stored. */
 const prepareAddCard = Effect.fnUntraced(function* ({ id, name }: PeerInfo, card: Signed) {
-  const { cloud, peers } = yield* Directory
+  const { cloud, isTrusted, peers } = yield* Directory
   const { name: nameOnCard } = yield* Card.verify(card, id, cloud)
   const stored = yield* orUndefined(peers.get(id))
   // A key cannot change its name, or a peer could evade a ban on that name.
   if (nameOnCard !== name || (stored !== undefined && stored.document.name !== name))
     return yield* new BadSignature({ kind: "card" })
   if (stored !== undefined) return []
-  if ((yield* peers.count({ name, _id: { $ne: id } })) > 0)
+  // Peers and client keys share one namespace (AC16).
+  if (isTrusted(name) || (yield* peers.count({ name, _id: { $ne: id } })) > 0)
     return yield* new NameInUse({ peer: name })
   return [peers.operations.add({ _id: id, name, card, edition: 0 })]
 })

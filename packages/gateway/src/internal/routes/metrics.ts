@@ -1,4 +1,4 @@
-/** Serves `/metrics`: to a scraper's token, and unless the nodes are closed also to a login (AC12). */
+/** Serves `/metrics`: to a scraper's token, and unless the nodes have users also to a login (AC12). */
 import * as Prometheus from "@distri/core/Prometheus"
 import * as Effect from "effect/Effect"
 import { hash, timingSafeEqual } from "node:crypto"
