@@ -3,12 +3,12 @@ import * as Stats from "@distri/core/cloud/Stats"
 import { MemoryBucket } from "@distri/core/storage/MemoryBucket"
 import { StandIn, Storage } from "@distri/core/storage/Storage"
 import { assert } from "@effect/vitest"
-import { Context, Effect, Layer, Schema } from "effect"
-import { Api, handlers } from "../../harness/albums.ts"
+import { Cause, Context, Effect, Layer, Schema } from "effect"
+import { Albums, Api, handlers } from "../../harness/albums.ts"
 import { long } from "../../harness/tags.ts"
 import { Gateway } from "../src/index.ts"
 import { isDownload } from "../src/internal/routes/storedFile.ts"
-import { byToken, startGateway, test, testBoth } from "./support.ts"
+import { byToken, startGateway, startNode, test, testBoth } from "./support.ts"
 
 const ada = { cookie: "user=ada" }
 
@@ -53,6 +53,13 @@ long(testBoth)("[FI7] a download answers ranges, conditions and HEAD", function*
   })
   assert.propertyVal(yield* send("GET /covers/a", "", { ...ada, range: "bytes=-5" }), "status", 200)
   assert.propertyVal(yield* send("GET /covers/a", "", { ...ada, range: "bytes=0-" }), "status", 416)
+})
+
+test("[FI18] a gateway with a login serves no collection that has files", function* () {
+  const { client } = yield* startNode
+  yield* startGateway(client, { collections: [Albums] })
+  const starting = startGateway(client, { collections: [Albums], ...byToken })
+  assert.include(Cause.pretty(yield* Effect.flip(Effect.sandbox(starting))), "another user's file")
 })
 
 test("[FI7] a cache that asks again learns the new name of a file", function* () {

@@ -133,7 +133,7 @@ const doors: ReadonlyArray<
 ]
 
 /** The gateway's definition lacks the rules. */
-const Twin = Collection.make("tickets", { document })
+const Twin = Collection.make("tickets", { document: Struct({ _id: Text, org: Text, text: Text }) })
 
 const start = Effect.fnUntraced(function* (
   size: number,

@@ -2,6 +2,7 @@
 import { Client } from "@distri/core/client/Client"
 import * as OwnClient from "@distri/core/client/OwnClient"
 import type { CloudNode } from "@distri/core/cloud/CloudNode"
+import { declaresFiles } from "@distri/core/functions/declaresFiles"
 import { FileHost } from "@distri/core/functions/FileHost"
 import { isDeclared } from "@distri/core/rpc/Policy"
 import * as Service from "@distri/core/rpc/Service"
@@ -32,6 +33,14 @@ const clientLayer = Effect.fnUntraced(function* (options: GatewayOptions) {
   if (ruled !== undefined)
     throw new TypeError(
       `the gateway cannot serve the collection ${ruled.collection}, since that would skip its rules; expose a query or a mutation instead`
+    )
+  const hasLogin = typeof options.authenticate === "function" || options.accounts !== undefined
+  const withFiles = hasLogin
+    ? options.collections?.find?.((each) => declaresFiles(Object(each)))
+    : undefined
+  if (withFiles !== undefined)
+    throw new TypeError(
+      `the gateway cannot serve the collection ${withFiles.collection}, since a user could store another user's file in it, and so read that; expose a query or a mutation instead`
     )
   const provided = yield* OwnClient.provided
   if (provided !== undefined) return Layer.succeed(Client, provided)
