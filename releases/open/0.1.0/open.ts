@@ -1,5 +1,5 @@
 /** Opens the data folders, backups, PostgreSQL tables and JetStream store of 0.1.0. */
-import { Backup } from "distri"
+import { asSystem, Backup } from "distri"
 import { JetStreamBackup, JetStreamLog } from "distri/jetstream"
 import { Duration, Effect } from "effect"
 import * as assert from "node:assert/strict"
@@ -47,7 +47,7 @@ const three = Effect.gen(function* () {
   const file = yield* unpack(release, "keys", "three")
   const places = inFolders(file("three"), log)
   const firstStart = Effect.gen(function* () {
-    for (const { database } of yield* Nodes) yield* compare(database.documents, stored.collections)
+    for (const { database } of yield* Nodes) yield* asSystem(compare(database.documents, stored.collections))
     yield* Rounds.finishesBuild
     yield* goesOn(stored)
   })
