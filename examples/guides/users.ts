@@ -23,7 +23,8 @@ const greeting = Greeting.toLayer(function* () {
 })
 
 class Employees extends Collection.make("employees", {
-  document: Schema.Struct({ _id: Schema.String })
+  document: Schema.Struct({ _id: Schema.String }),
+  open: true
 }) {}
 
 class Staff extends User.make("Staff", Schema.Struct({ id: Schema.String })) {}

@@ -47,7 +47,8 @@ const three = Effect.gen(function* () {
   const file = yield* unpack(release, "keys", "three")
   const places = inFolders(file("three"), log)
   const firstStart = Effect.gen(function* () {
-    for (const { database } of yield* Nodes) yield* asSystem(compare(database.documents, stored.collections))
+    for (const { database } of yield* Nodes)
+      yield* asSystem(compare(database.documents, stored.collections))
     yield* Rounds.finishesBuild
     yield* goesOn(stored)
   })

@@ -6,7 +6,11 @@ import { RpcGroup } from "effect/rpc"
 import { Notes, Shout } from "./load.ts"
 
 const settings = await DistriNode.settings()
-const Node = CloudNode.layer(RpcGroup.make(Shout), { ...settings, collections: [Notes], database: ({ _tag }) => _tag === "Client" }).pipe(
+const Node = CloudNode.layer(RpcGroup.make(Shout), {
+  ...settings,
+  collections: [Notes],
+  database: ({ _tag }) => _tag === "Client"
+}).pipe(
   Layer.provide(Shout.toLayer((text) => Effect.succeed(text.toUpperCase()))),
   Layer.provide(DistriNode.layer)
 )
