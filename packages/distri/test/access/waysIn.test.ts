@@ -200,7 +200,7 @@ it.live.each([
   ["an App", startWithKeys(Program.app as never)],
   ["composed layers", startWithKeys(Program.composed)],
   ["TestCloud", startTestCloud]
-] as const)("[AC18] each way in gives each caller the same answers, on %s", ([, start]) =>
+] as const)("[AC17] each way in gives each caller the same answers, on %s", ([, start]) =>
   Effect.gen(function* () {
     assert.deepStrictEqual(yield* askAll((yield* start) as never), expected)
   }).pipe(Effect.provide(Logger.layer([])))
