@@ -193,7 +193,7 @@ const askAll = Effect.fnUntraced(function* (cloud: Effect.Success<typeof startTe
     "a download, a guest": download(),
     "a download, Ada": download("ada"),
     "a download, Bob": download("bob")
-  }) as Effect.Effect<typeof expected, unknown>
+  }) as unknown as Effect.Effect<typeof expected, unknown>
 })
 
 it.live.each([
