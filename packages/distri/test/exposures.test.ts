@@ -77,7 +77,6 @@ class Preview extends Query.make("Preview", {
   payload: StoredFile,
   success: StoredFile
 }) {}
-/** A mutation would refuse the file (FI14). */
 class Print extends Service.make("Print", { user: Me, payload: StoredFile }) {}
 class Mails extends Queue.make("mails", Text) {}
 class Jobs extends Queue.make("jobs", Text) {}
@@ -246,8 +245,8 @@ long(
   it.live.each([
     ["ListScans", orgId, ["ListScans shows scans.file"]],
     ["Prices", undefined, []],
-    ["Preview", file, ["Preview shows scans.file"]],
-    ["Print", file, ["Print admits scans.file"]],
+    ["Preview", file, "refused"],
+    ["Print", file, "refused"],
     ["MailAll", { noteIds: [noteId] }, ["MailAll admits notes"]]
   ] as const)
 )(
@@ -271,10 +270,12 @@ long(
           { replay: { ...replay, steps: script } },
           1
         )
-        assert.deepStrictEqual(outcome.coverage[call], { succeeded: 1 })
+        // The node refuses another tenant's file (FI15).
+        const ending = user === bob && expected === "refused" ? "NotAuthorized" : "succeeded"
+        assert.deepStrictEqual(outcome.coverage[call], { [ending]: 1 })
         assert.deepStrictEqual(
           outcome.exposed!.map(({ subject }) => subject),
-          user === ada ? [] : [...expected]
+          user === ada || expected === "refused" ? [] : [...expected]
         )
       }
     })

@@ -159,7 +159,7 @@ const findInOptions = issueFinder<CheckOptions>(
       return isScript || "{ seed, nodes, steps }, as printed by a failed check"
     }
   },
-  { strict: true, synonyms: { invariant: "invariants", skip: "except", seed: "seeds" } }
+  { synonyms: { invariant: "invariants", skip: "except", seed: "seeds" } }
 )
 
 export const findIssue = (app: Application, options: CheckOptions): string | undefined =>

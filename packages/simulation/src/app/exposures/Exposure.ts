@@ -11,7 +11,7 @@ export const ofRules = "rules"
  *
  * - `shows`: a field of a document that the caller may not read has reached the caller.
  * - `adds`, `changes`, `deletes`: the call, or work that it has started, has written where the caller may not.
- * - `admits`: a presence, an upload or a job has accepted the id or the file of a document that the caller may not read.
+ * - `admits`: a presence, an upload or a job has accepted the id of a document that the caller may not read.
  * - `mixes`: work for one tenant has passed on the data of another, or has written its own data to another.
  * - `controls`: the call has withdrawn, replaced, paused, resumed, signalled or cancelled the work of another tenant, or has read or changed its schedule.
  *
@@ -20,7 +20,7 @@ export const ofRules = "rules"
 export interface Exposure {
   readonly service: string
   readonly verb: Verb
-  /** A collection, and for `shows`, `changes` and a file its field: `staff.name`. For `controls`, a queue or a workflow. */
+  /** A collection, and for `shows` and `changes` its field: `staff.name`. For `controls`, a queue or a workflow. */
   readonly target: string
   /** Such as "a visitor" or "a stranger". */
   readonly audience: string

@@ -51,8 +51,6 @@ export interface Trace {
   after?: State
   /** Those until the call has ended, also of its jobs. */
   readonly uses: Array<Use>
-  /** The values in the jobs that it has offered, and in the events that it has published. */
-  readonly passedOn: Array<Leaf>
   /** The background work that it has controlled. The reader removes what it has judged. */
   readonly controls: Array<Control>
   /** What its queries have computed from the vectors of other people. */
@@ -253,15 +251,12 @@ export class Tracer {
     call: Pick<Use, "args" | "isLate" | "isRuled" | "result">
   ) {
     const trace = flow.isInWorkflow ? undefined : flow.trace
-    const passedOn = trace?.after ? undefined : trace?.passedOn
     if (name.endsWith(".schedule")) {
       const work = this.passOn(flow, `the payload of ${name}`, call.args[1])
-      passedOn?.push(...work.given)
       return void this.origins.set(keyOf(call.args[0]), work)
     }
     if (/\.(offer|publish)$/.test(name)) {
       const work = this.passOn(flow, `the payload of ${name}`, call.args[0])
-      passedOn?.push(...work.given)
       if (name.endsWith(".offer")) return void this.origins.set(keyOf(call.result), work)
       const key = keyOf(call.args[0])
       const known = this.origins.get(key)
@@ -296,8 +291,7 @@ const actsAsCaller = (actor: Actor | undefined, { trace }: Flow): boolean => {
 
 export const isPlain = (service: Service.Any): boolean =>
   Service.optionsOf(service).kind === undefined
-export const isQuery = (service: Service.Any): boolean =>
-  Service.optionsOf(service).kind === "query"
+const isQuery = (service: Service.Any): boolean => Service.optionsOf(service).kind === "query"
 
 const keyOf = (value: unknown) =>
   JSON.stringify(value, (_, each) => (typeof each === "bigint" ? String(each) : each)) ?? ""

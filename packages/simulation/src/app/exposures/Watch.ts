@@ -19,7 +19,6 @@ import {
   type Breach,
   type Case,
   findAdmitted,
-  findBorrowed,
   findComputed,
   findShown,
   findTrusted,
@@ -124,7 +123,7 @@ export class Watch {
         !services!.has(request.service._tag) ||
         (exposed?.has(request.service._tag) ?? true)
       if (!hasCaller || !host.gate.options.hasUsers) return yield* calling
-      const lists = { uses: [], passedOn: [], controls: [], dependences: [] }
+      const lists = { uses: [], controls: [], dependences: [] }
       const trace: Trace = { request, before: host.current(), ...lists }
       const flow = (this.tracer.current = this.begin(trace))
       const answer = yield* calling
@@ -149,7 +148,6 @@ export class Watch {
       if (meant.length === shown.length)
         this.tracer.emit({ flow, kind: "answer", place: "the answer", leaves: seen })
       if (isDone) this.noteAll(of, yield* findAdmitted(of))
-      if (isDone) this.noteAll(of, yield* findBorrowed(of, seen), { answer })
       yield* this.judgeWrites
       return answer
     }

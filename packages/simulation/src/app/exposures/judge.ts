@@ -1,5 +1,4 @@
 /** Compares what a traced call has read and written with the rules of its caller (SIM56, SIM57). */
-import { idPattern } from "@distri/core/database/protocol/StoredFile"
 import { definitionOf } from "@distri/core/functions/protocol/PresenceService"
 import type { State } from "@distri/store/state/State"
 import { equals } from "@distri/store/value/Compare"
@@ -10,7 +9,7 @@ import { allOf, find, type Leaf, leavesIn, leavesOf, type Located, matching } fr
 import type { Verb } from "./Exposure.ts"
 import type { Rights } from "./Rights.ts"
 import { attribute, isAmong, type Secret } from "./shown.ts"
-import { isPlain, isQuery, type Trace, type Use } from "./Trace.ts"
+import type { Trace, Use } from "./Trace.ts"
 import { byFilter, isWrite, type Read, readBy } from "./uses.ts"
 
 export interface Breach {
@@ -109,30 +108,6 @@ export const findAdmitted = (of: Case) => {
       .map(({ collection, document }): Breach => ({ verb: "admits", target: collection, document }))
   )
 }
-
-/**
- * The caller has sent a file that only hidden documents have, and it has come to where its bytes are read without a
- * look at the owner: to a query's result, which its route serves, to a job, or to a plain handler.
- */
-export const findBorrowed = Effect.fnUntraced(function* (of: Case, seen: ReadonlyArray<Leaf>) {
-  const { after, passedOn, request } = of.trace
-  const breaches: Array<Breach> = []
-  for (const { key, value } of leavesIn(request.payload)) {
-    // A drawn title may be the id of a file too.
-    if (key !== "fileId" || !idPattern.test(String(value))) continue
-    const isFile = (leaf: Leaf) => leaf.value === value
-    const isServed = isQuery(request.service) && seen.some(isFile)
-    const isTaken = passedOn.some(isFile) || isPlain(request.service)
-    if (!isServed && !isTaken) continue
-    const holders = allOf(after!).filter(({ document }) => leavesOf(document).some(isFile))
-    const hidden = yield* hiddenOf(of, holders)
-    if (hidden.length === 0 || hidden.length < holders.length) continue
-    const { collection, document } = hidden[0]!
-    const target = `${collection}.${leavesOf(document).find(isFile)!.field}`
-    breaches.push({ verb: isServed ? "shows" : "admits", target, document })
-  }
-  return breaches
-})
 
 /**
  * A job has read a hidden document whose id the caller has sent, and at which the handler has not looked. What the job
