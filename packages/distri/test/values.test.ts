@@ -96,7 +96,7 @@ const compare = Effect.fnUntraced(function* (
     for (const [nth, value] of values.entries()) {
       let reference: string | undefined
       for (const [path, send] of byCase[at]!.flatMap(({ paths }) => Object.entries(paths))) {
-        Object.assign(bench, { value, id: `${at} ${nth} ${path}` })
+        Object.assign(bench, { value, id: `${at} ${nth} ${path}`.padEnd(20, ".") })
         const exit = yield* Effect.exit(Effect.timeout(send(), "20 seconds"))
         const where = `${path}, with ${show(value)} as ${name}`
         assert.notInclude(String(exit), "TimeoutError", where)

@@ -135,6 +135,7 @@ const askAll = Effect.fnUntraced(function* (cloud: Effect.Success<typeof startTe
       "content-type": "application/json",
       ...(token && { authorization: `Bearer ${token}` })
     }
+    // oxlint-disable-next-line eslint/no-restricted-globals -- HTTP is the way in under test
     const response = await fetch(new URL(path, url), { ...init, headers })
     const text = await response.text()
     if (response.ok) return text.replaceAll('"', "")
