@@ -67,7 +67,7 @@ export const serve = (options: ServeOptions): void => {
 const checkOptions = Options.checker<ServeOptions>(
   "serve",
   { node: Options.callback, gateway: Options.callback },
-  { strict: true, synonyms: { app: "node" } }
+  { synonyms: { app: "node" } }
 )
 
 const run = Effect.fnUntraced(function* (options: ServeOptions, onReady: OnReady = () => {}) {

@@ -91,7 +91,6 @@ const checkOptions = Options.checker<CronJobOptions>(
     skipIfOlderThan: Options.duration
   },
   {
-    strict: true,
     synonyms: { tz: "zone", timeZone: "zone", attempts: "maxAttempts", retries: "maxAttempts" }
   }
 )

@@ -295,7 +295,6 @@ const checkMake = Options.checker<QueueOptions>(
       Schedule.isSchedule(value) || `a Schedule, such as Schedule.exponential("10 seconds")`
   },
   {
-    strict: true,
     synonyms: {
       attempts: "maxAttempts",
       retries: "maxAttempts",
@@ -336,7 +335,7 @@ const at: Options.Rule = (value) => {
 const checkDebounce = Options.checker<NonNullable<OfferOptions["debounce"]>>(
   "debounce of an offer",
   { wait: delay, maxWait: delay },
-  { strict: true, synonyms: { delay: "wait", period: "wait", timeout: "maxWait" } }
+  { synonyms: { delay: "wait", period: "wait", timeout: "maxWait" } }
 )
 
 const debounce: Options.Rule = (value) => {
@@ -389,7 +388,6 @@ const checkSchedule = Options.checker<ScheduleOptions>(
     priority
   },
   {
-    strict: true,
     synonyms: { pattern: "cron", interval: "every", tz: "zone", timeZone: "zone", timezone: "zone" }
   }
 )
@@ -397,7 +395,7 @@ const checkSchedule = Options.checker<ScheduleOptions>(
 const checkScheduleQuery = Options.checker<ScheduleQuery>(
   "listSchedules",
   { group: true, after: Options.text, limit: count },
-  { strict: true, synonyms: { cursor: "after" } }
+  { synonyms: { cursor: "after" } }
 )
 
 const checkOffer = Options.checker<OfferOptions>(
@@ -412,7 +410,6 @@ const checkOffer = Options.checker<OfferOptions>(
     priority
   },
   {
-    strict: true,
     synonyms: {
       jobId: "id",
       startAfter: "delay",
@@ -434,7 +431,6 @@ const checkConsume = Options.checker<WorkerOptions>(
     onFailed: Options.callback
   },
   {
-    strict: true,
     synonyms: {
       maxAttempts: "pass it to Queue.make",
       limits: "pass it to Queue.make",

@@ -90,5 +90,5 @@ const schema: Options.Rule = (value) => Schema.isSchema(value) || "a Schema"
 const checkOptions = Options.checker<TransactOptions<unknown, unknown>>(
   "transact",
   { success: schema, error: schema },
-  { strict: true, synonyms: { result: "success", returns: "success", failure: "error" } }
+  { synonyms: { result: "success", returns: "success", failure: "error" } }
 )

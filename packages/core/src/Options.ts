@@ -37,7 +37,6 @@ export type Table<T> = {
 export type FlatTable<T> = { readonly [Name in keyof Required<T>]: true | Rule }
 
 export interface Settings {
-  readonly strict?: boolean
   /** Names that users try, each with the option that they mean, or with a sentence of advice. */
   readonly synonyms?: Readonly<Record<string, string>>
   /**

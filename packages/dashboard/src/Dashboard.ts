@@ -91,7 +91,7 @@ const checkOptions = Options.checker<DashboardOptions>(
     hosts: Options.list,
     tls: true
   },
-  { strict: true, synonyms: { password: "token", secret: "token", port: "listen" } }
+  { synonyms: { password: "token", secret: "token", port: "listen" } }
 )
 
 const make = Effect.fnUntraced(function* (options: DashboardOptions) {

@@ -100,7 +100,6 @@ const checkProps = Options.checker<AccountProviderProps>(
   { auth: true, login: true, url: true, children: true },
   {
     noun: "prop",
-    strict: true,
     synonyms: { authClient: "auth", client: "auth", fallback: "login" }
   }
 )

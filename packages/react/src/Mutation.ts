@@ -47,7 +47,6 @@ const checkOptions = Options.checker<MutationOptions<unknown>>(
   "useMutation",
   { optimistic: Options.callback },
   {
-    strict: true,
     synonyms: {
       optimisticUpdate: "optimistic",
       onMutate: "optimistic",

@@ -92,7 +92,6 @@ const checkNames = Checked.checker<Options>(
     work: (value) => value === false || object(value)
   },
   {
-    strict: true,
     synonyms: {
       auth: "accounts",
       cluster: "name",

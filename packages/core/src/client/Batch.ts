@@ -116,14 +116,10 @@ export const all = <S extends Service.Any, E = never, R = never>(
       })
   )
 
-const checkOptions = /* @__PURE__ */ Options.checker<BatchOptions>(
-  "a batch",
-  {
-    timeout: Options.duration,
-    concurrency: (value) => value === "unbounded" || Options.positive(value)
-  },
-  { strict: true }
-)
+const checkOptions = /* @__PURE__ */ Options.checker<BatchOptions>("a batch", {
+  timeout: Options.duration,
+  concurrency: (value) => value === "unbounded" || Options.positive(value)
+})
 
 const checkArguments = (service: Service.Any, payloads: unknown, options: unknown) => {
   checkOptions(options)

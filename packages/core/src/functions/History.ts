@@ -70,11 +70,14 @@ export interface Options<Of extends Collection.Any> {
 
 const { boolean, duration, list, text } = Checked
 
-const checkOptions = /* @__PURE__ */ Checked.checker<Options<Collection.Any>>(
-  "History.make",
-  { of: true, fields: list, retention: duration, tenant: text, on: list, open: boolean },
-  { strict: true }
-)
+const checkOptions = /* @__PURE__ */ Checked.checker<Options<Collection.Any>>("History.make", {
+  of: true,
+  fields: list,
+  retention: duration,
+  tenant: text,
+  on: list,
+  open: boolean
+})
 
 /** A century. */
 const retentionMaxMs = 36_500 * 86_400_000

@@ -136,7 +136,7 @@ const toGuard = (tag: string, body: (room: unknown) => unknown) => {
 const findInOptions = issueFinder<{}>(
   "Presence.make",
   { user: true, show: true, room: true, state: true, callers: true, limit: true },
-  { strict: true, synonyms: { guard: "pass it to toLayer", payload: "room" } }
+  { synonyms: { guard: "pass it to toLayer", payload: "room" } }
 )
 
 const fieldsOf = ({ schema }: User.Any): Record<string, Schema.Top> => Object(schema).fields ?? {}

@@ -117,7 +117,7 @@ export const make = <const Name extends string, S extends Schema.Codec<unknown, 
   return Object.assign(function () {}, { topic, schema, publish, consume }) as never
 }
 
-const withoutOptions = (place: string) => Options.checker<{}>(place, {}, { strict: true })
+const withoutOptions = (place: string) => Options.checker<{}>(place, {})
 const checkMake = withoutOptions("Topic.make")
 const checkConsume = withoutOptions("consume")
 

@@ -77,7 +77,6 @@ const checkOptions = Checked.checker<{}>(
     concurrency: true
   },
   {
-    strict: true,
     synonyms: { maxBytes: "bytesMax", maxSize: "bytesMax", guard: "pass it to toLayer" }
   }
 )

@@ -55,7 +55,7 @@ const findIssue = Options.issueFinder<Limit>(
       value === "address" ||
       `"address", or a function such as ({ email }) => email`
   },
-  { strict: true, synonyms: { max: "calls", limit: "calls", window: "per", key: "by" } }
+  { synonyms: { max: "calls", limit: "calls", window: "per", key: "by" } }
 )
 
 /** What is wrong with the option, if anything. */

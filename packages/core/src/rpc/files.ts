@@ -34,7 +34,7 @@ export type OnlyFile<P> = keyof P extends keyof StreamedFile ? StreamedFile : ne
 const checkOptions = /* @__PURE__ */ Options.checker<{ readonly bytesMax?: number }>(
   "Service.file",
   { bytesMax: Options.positive },
-  { strict: true, synonyms: { maxBytes: "bytesMax", maxSize: "bytesMax", limit: "bytesMax" } }
+  { synonyms: { maxBytes: "bytesMax", maxSize: "bytesMax", limit: "bytesMax" } }
 )
 
 /**

@@ -71,7 +71,7 @@ const refusing: GatewayHandler = {
 const checkCloud = Options.checker<CloudOptions>(
   "the second argument of Gateway.mount",
   { seeds: Options.list, key: Options.text, cluster: Options.text },
-  { strict: true, synonyms: { nodes: "seeds" } }
+  { synonyms: { nodes: "seeds" } }
 )
 
 /** Reads the environment only when it is built, since a framework's build may lack the variables. */

@@ -33,7 +33,6 @@ const following: Options.Table<LiveOptions> = {
 }
 const calling = { ...following, timeout: true, idempotencyKey: true, node: true } as const
 const settings = {
-  strict: true,
   synonyms: { key: "idempotencyKey", deadline: "timeout", user: "use cloud.as(Me, user).call" }
 }
 const checkLive = Options.checker("live", following, settings)

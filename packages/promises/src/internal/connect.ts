@@ -29,7 +29,6 @@ const checkOptions = Options.checker<ConnectOptions>(
     layer: (value) => Layer.isLayer(value) || "a layer that provides Client"
   },
   {
-    strict: true,
     synonyms: { nodes: "seeds", gateway: "url", keyFile: "key", user: "use cloud.as(Me, user)" }
   }
 )

@@ -12,7 +12,7 @@ import type { Abortable, CloudTransaction } from "../CloudDatabase.ts"
 import { collectionMethods, documentsMethods } from "./methods.ts"
 import { Runner } from "./runner.ts"
 
-const checkOptions = Options.checker<Abortable>("this method", { signal: true }, { strict: true })
+const checkOptions = Options.checker<Abortable>("this method", { signal: true })
 
 /** Returns the signal, for a method that has no other option. */
 export const checkAbortable = (options: Abortable | undefined) => {

@@ -33,11 +33,7 @@ const example = `{ jobs: 5, per: "1 second" }`
 
 const rateOf = (place: string, given: Queue.Rate) => {
   const synonyms = { max: "jobs", limit: "jobs", duration: "per", window: "per", period: "per" }
-  Options.checker<Queue.Rate>(
-    place,
-    { jobs: count, per: period },
-    { strict: true, synonyms }
-  )(given)
+  Options.checker<Queue.Rate>(place, { jobs: count, per: period }, { synonyms })(given)
   if (Predicate.isNullish(given?.jobs) || Predicate.isNullish(given.per))
     throw new TypeError(`${place} needs both jobs and per, as in ${example}`)
   return { jobs: given.jobs, perMs: Math.ceil(Duration.toMillis(given.per)) }
@@ -52,7 +48,7 @@ export const limitsRule: Options.Rule = (value) =>
 
 const limitsOf = (place: string, given: Queue.Limits | undefined): Limits => {
   const synonyms = { concurrency: "running", rates: "rate", jobs: `write rate: ${example}` }
-  Options.checker<Queue.Limits>(place, { running: count, rate }, { strict: true, synonyms })(given)
+  Options.checker<Queue.Limits>(place, { running: count, rate }, { synonyms })(given)
   const rates = Arr.ensure(given?.rate ?? []).map((each) => rateOf(`a rate in ${place}`, each))
   return { ...(Predicate.isNotNullish(given?.running) && { running: given.running }), rates }
 }

@@ -32,7 +32,7 @@ export const loadOptions: Options.Table<LoadOptions> = {
   onConflict: Options.oneOf("fail", "keep", "replace"),
   onProgress: Options.callback
 }
-const checkOptions = Options.checker("bulkLoad", loadOptions, { strict: true })
+const checkOptions = Options.checker("bulkLoad", loadOptions)
 
 /**
  * Loads `documents` in order, and returns how many were added, replaced and kept. Holds one batch in memory.

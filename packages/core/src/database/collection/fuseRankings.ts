@@ -12,11 +12,10 @@ export interface FusionOptions {
 /** Keeps the first ranks from outweighing all others. Cormack, Clarke and Büttcher chose 60 (SIGIR 2009). */
 const rankOffset = 60
 
-const checkOptions = Options.checker<FusionOptions>(
-  "fuseRankings",
-  { limit: Options.nonNegative, weights: Options.list },
-  { strict: true }
-)
+const checkOptions = Options.checker<FusionOptions>("fuseRankings", {
+  limit: Options.nonNegative,
+  weights: Options.list
+})
 
 /**
  * Merges rankings whose scores are not comparable, such as those of `$search` and `$near`. Each lists its best document

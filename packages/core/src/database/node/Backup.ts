@@ -249,11 +249,10 @@ export interface RestoreOptions extends LoadOptions {
   readonly drop?: boolean | undefined
 }
 
-const checkRestoreOptions = Options.checker<RestoreOptions>(
-  "Backup.restore",
-  { ...loadOptions, drop: Options.boolean },
-  { strict: true }
-)
+const checkRestoreOptions = Options.checker<RestoreOptions>("Backup.restore", {
+  ...loadOptions,
+  drop: Options.boolean
+})
 
 /**
  * Writes collections of a backup into a running cloud. A missing collection is created with the definition in

@@ -119,7 +119,7 @@ const ofWrite = "write is for every kind of write"
 const checkRules = Options.checker<Record<Kind, unknown>>(
   "rules",
   { read: true, write: true },
-  { strict: true, synonyms: { create: ofWrite, insert: ofWrite, update: ofWrite, delete: ofWrite } }
+  { synonyms: { create: ofWrite, insert: ofWrite, update: ofWrite, delete: ofWrite } }
 )
 
 const rulesOf = (provided: Policy.Provided, definition: User.Any, prepare: Prepare) => {

@@ -9,25 +9,17 @@ import type {
   PublishOptions
 } from "../Operations.ts"
 
-const strict = { strict: true }
+export const findInPublish = Options.issueFinder<PublishOptions>("publishInfo", {
+  keep: (keep) => typeof keep === "function" || "a function, such as () => true"
+})
 
-export const findInPublish = Options.issueFinder<PublishOptions>(
-  "publishInfo",
-  { keep: (keep) => typeof keep === "function" || "a function, such as () => true" },
-  strict
-)
+export const findInGrant = Options.issueFinder<GrantOptions>("grantResource", { expires: true })
 
-export const findInGrant = Options.issueFinder<GrantOptions>(
-  "grantResource",
-  { expires: true },
-  strict
-)
-
-export const findInChange = Options.issueFinder<GrantChange>(
-  "updatePermissions",
-  { views: true, expires: true, revoke: Options.boolean },
-  strict
-)
+export const findInChange = Options.issueFinder<GrantChange>("updatePermissions", {
+  views: true,
+  expires: true,
+  revoke: Options.boolean
+})
 
 export const checkAccess = Options.checker<AccessOptions>("accessResource", {
   onProgress: Options.callback

@@ -21,21 +21,17 @@ export const layer = (Client: typeof S3, options: S3Options): Layer.Layer<Storag
   return Layer.effect(Storage, unlessSimulated(real))
 }
 
-const checkOptions = Options.checker<S3Options>(
-  "S3.layer",
-  {
-    bucket: (value) => /^[\w.-]+$/.test(String(value)) || `a name such as "shop"`,
-    prefix: (value) =>
-      !value || isKey(String(value).replace(/\/$/, "")) || `a path such as "shop/production"`,
-    endpoint: (value) => /^https?:\/\//.test(String(value)) || "a URL with https:// or http://",
-    region: Options.text,
-    credentials: true,
-    forcePathStyle: Options.boolean,
-    timeout: Options.duration,
-    partBytes: (value) => (Number.isInteger(value) && Number(value) >= 5 << 20) || "5 MiB or more"
-  },
-  { strict: true }
-)
+const checkOptions = Options.checker<S3Options>("S3.layer", {
+  bucket: (value) => /^[\w.-]+$/.test(String(value)) || `a name such as "shop"`,
+  prefix: (value) =>
+    !value || isKey(String(value).replace(/\/$/, "")) || `a path such as "shop/production"`,
+  endpoint: (value) => /^https?:\/\//.test(String(value)) || "a URL with https:// or http://",
+  region: Options.text,
+  credentials: true,
+  forcePathStyle: Options.boolean,
+  timeout: Options.duration,
+  partBytes: (value) => (Number.isInteger(value) && Number(value) >= 5 << 20) || "5 MiB or more"
+})
 
 const make = (requests: Requests.Requests, options: S3Options): Storage["Service"] => {
   const { client, send } = requests

@@ -28,7 +28,7 @@ const findInSchedule = Options.issueFinder<BackupSchedule>(
     continuous: (value) => typeof value === "boolean" || "true or false",
     callers: (value) => isCallers(value) || `"anyone", "clients", "nodes", or a function`
   },
-  { strict: true, synonyms: { schedule: "cron", timeZone: "zone", retain: "keep" } }
+  { synonyms: { schedule: "cron", timeZone: "zone", retain: "keep" } }
 )
 
 const cronIssue = ({ cron, zone }: BackupSchedule) => {

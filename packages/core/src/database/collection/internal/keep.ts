@@ -13,7 +13,7 @@ const findIssue = Options.issueFinder<Bound>(
   "keep",
   { newest: true, by: Options.text, per: Options.text },
   // If a misspelled `per` were ignored, all groups would share one bound.
-  { strict: true, synonyms: { last: "newest", max: "newest", sort: "by", groupBy: "per" } }
+  { synonyms: { last: "newest", max: "newest", sort: "by", groupBy: "per" } }
 )
 
 export const wrongBound = (collection: string, issue: string) =>

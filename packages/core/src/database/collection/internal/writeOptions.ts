@@ -33,7 +33,6 @@ const synonyms = {
 }
 
 const settingsFor = (table: object): Options.Settings => ({
-  strict: true,
   synonyms: Object.fromEntries(Object.entries(synonyms).filter(([, meant]) => meant in table))
 })
 
@@ -121,7 +120,6 @@ const finderOf = (place: string, table: Options.Table<{}>) => {
     return (options: unknown) => findIssue(options)
   }
   const findInChanges = Options.issueFinder(place, operators, {
-    strict: true,
     noun: "operator",
     synonyms: { increment: "inc", multiply: "mul" },
     sibling: { table, position: "the options, the third argument" }
@@ -176,7 +174,7 @@ export const indexFields: Options.FlatTable<typeof Command.IndexSchema.Type> = {
   keys: Options.list,
   unique: Options.boolean
 }
-const findInIndex = Options.issueFinder<{}>("an index", indexFields, { strict: true })
+const findInIndex = Options.issueFinder<{}>("an index", indexFields)
 
 const fieldFinders = new Map(
   [...Command.SingleOperation.members, Command.Batch].map(({ fields }) => {

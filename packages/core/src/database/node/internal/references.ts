@@ -110,7 +110,7 @@ const findIn = Options.issueFinder<Required<DeclaredReference>>(
     isUnchecked: true,
     isShared: true
   },
-  { strict: true, synonyms: { collection: "to", table: "to", ref: "to", cascade: "onDelete" } }
+  { synonyms: { collection: "to", table: "to", ref: "to", cascade: "onDelete" } }
 )
 
 const edgeOf = (from: Any, reference: DeclaredReference, collections: ReadonlyArray<Any>): Edge => {

@@ -107,7 +107,7 @@ export const CurrentTriggers = Context.Reference("@distri/core/Triggers", {
 const findIssue = Options.issueFinder<{ name: unknown; on: unknown }>(
   "a trigger",
   { name: Options.text, on: Options.list },
-  { strict: true, synonyms: { events: "on", handler: "provide it as a layer, with trigger(...)" } }
+  { synonyms: { events: "on", handler: "provide it as a layer, with trigger(...)" } }
 )
 
 const triggersOf = (source: Any, handlers: ReadonlyArray<Policy.Provided>): Array<Trigger> =>

@@ -69,7 +69,6 @@ const checkOptions = Options.checker<TransactionOptions>(
   "transaction",
   { timeout: Options.duration },
   {
-    strict: true,
     synonyms: {
       idempotencyKey: "a transaction has no key; use a Mutation, or a Batch with execute"
     }
