@@ -91,7 +91,7 @@ simulated(
   "[WF112] the jobs of a paused group do not pile up, and are deleted with their schedule",
   () =>
     Effect.gen(function* () {
-      const { mutate, onNode, runs } = yield* startTicks()
+      const { asOperator, mutate, runs } = yield* startTicks()
       yield* mutate(
         Effect.andThen(
           Ticks.pauseGroup("a"),
@@ -100,7 +100,7 @@ simulated(
       )
       yield* Effect.sleep("4 seconds")
       assert.equal(
-        (yield* onNode(summary)).queues.find(({ name }) => name === "ticks")!.jobs.pending,
+        (yield* asOperator(summary)).queues.find(({ name }) => name === "ticks")!.jobs.pending,
         2
       )
       yield* mutate(
@@ -219,8 +219,9 @@ simulated("[WF113] a schedule ends with its owner, unless that is added again", 
 
 simulated("[WF114] an operator lists, pauses, resumes and deletes schedules", () =>
   Effect.gen(function* () {
-    const { ids, mutate, onNode } = yield* startTicks()
-    const { call } = yield* onNode(Client.use(Effect.succeed))
+    const { asOperator, ids, mutate } = yield* startTicks()
+    const call = ((...args: [any, any]) =>
+      asOperator(Client.use((client) => client.call(...args)))) as Client["Service"]["call"]
     const queue = "ticks"
     const steer = (action: "pause" | "resume" | "delete", id = "alpha") =>
       call(SteerSchedule, { queue, id, action })
@@ -245,7 +246,9 @@ simulated("[WF114] an operator lists, pauses, resumes and deletes schedules", ()
       rest.schedules.map(({ id, nextAt }) => [id, nextAt!.getUTCHours()]),
       [["beta", 6]]
     )
-    assert.isTrue((yield* onNode(summary)).queues.find(({ name }) => name === queue)!.hasSchedules)
+    assert.isTrue(
+      (yield* asOperator(summary)).queues.find(({ name }) => name === queue)!.hasSchedules
+    )
     assert.match((yield* Effect.flip(steer("pause", "alpah"))).message, /did you mean "alpha"/)
     assert.deepEqual([yield* steer("resume"), yield* steer("delete")], [true, true])
     assert.deepEqual(yield* ids, ["beta"])

@@ -28,16 +28,21 @@ export const start = Effect.fnUntraced(function* (
   const [logs, steps] = [[] as Array<string>, [] as Array<Step>]
   const logger = Logger.make(({ cause, message }) => logs.push(`${message} ${Cause.pretty(cause)}`))
   const handler = (at: number) => Effect.map(steps[at]!, (value) => value ?? null)
+  const platform = Layer.succeedContext(yield* Layer.build(Platform))
   const node = yield* Layer.mergeAll(Mails.consume(job as never), workers).pipe(
     Layer.provideMerge(ClusterDistri.layer({ keepFinished: "1 day", lease: yield* LeaseMs })),
     Layer.provideMerge(CloudNode.layer(RpcGroup.make(Run), { listen: "127.0.0.1:7400" })),
     Layer.provide(Run.toLayer(handler as never)),
-    Layer.provide([Platform, Logger.layer([logger])]),
+    Layer.provide([platform, Logger.layer([logger])]),
     Layer.build
   )
   const onNode = Effect.provideContext(node)
   const mutate = (step: Step) => onNode(Client.use(({ call }) => call(Run, steps.push(step) - 1)))
-  return { log: () => logs.join("\n"), mutate, onNode }
+  /** The node's own client may not call the services for operators. */
+  const asOperator = Effect.provide(
+    Layer.provide(Client.layer({ seeds: ["127.0.0.1:7400"], operator: true }), platform)
+  )
+  return { asOperator, log: () => logs.join("\n"), mutate, onNode }
 })
 
 export const until = (holds: () => boolean) => Effect.repeat(Effect.sleep(20), { until: holds })

@@ -44,7 +44,7 @@ const bypassesLoadShedding = true
 const nodePrefix = nodeEntry("")
 const isNodeId = Schema.is(NodeId)
 
-/** A `callers` function: returns the reason for a denial, or undefined to allow the call. */
+/** A `callers` function. */
 export const requireCloudKey = ({ _tag }: Identity) =>
   _tag === "Cloud" || "this service is for the holder of the cloud key"
 
