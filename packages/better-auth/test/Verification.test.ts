@@ -2,11 +2,12 @@
 import { type Client, Query, User } from "@distri/core"
 import { DistriNode } from "@distri/node"
 import { assert } from "@effect/vitest"
+import { apiKey } from "@better-auth/api-key"
 import { admin } from "better-auth/plugins/admin"
 import { Cause, Effect, Schema } from "effect"
 import { vi } from "vitest"
 import { BetterAuth } from "../src/index.ts"
-import { emailAndPassword, live, Me, password, start, test } from "./program.ts"
+import { bearer, emailAndPassword, live, Me, password, start, test } from "./program.ts"
 
 const Addressed = User.make(
   "Me",
@@ -81,4 +82,38 @@ test("[AC51] a new password ends the other sessions of its user", function* () {
   const byAdmin = { userId: own.json.user.id, newPassword: password }
   assert.equal((yield* node.auth("/admin/set-user-password", byAdmin, boss.login)).status, 200)
   assert.deepEqual(yield* all, [401, 401, "bo@example.com"])
+})
+
+test("[AC52] a reset takes an unverified account from whoever has set it up", function* () {
+  const { links, mail } = mailbox()
+  const plugins = [apiKey({ enableSessionForAPIKeys: true })]
+  const auth = BetterAuth.make(Me, { emailAndPassword, mail, plugins })
+  const node = yield* start(auth)
+  const userId = (yield* node.signUp("ada")).json.user.id
+  const loginsAfterReset = Effect.gen(function* () {
+    const { key } = yield* node.onNode(
+      auth.use(({ api }) => api.createApiKey({ body: { userId } }))
+    )
+    yield* node.onNode(
+      auth.use(async ({ $context }) =>
+        (await $context).internalAdapter.linkAccount({
+          userId,
+          providerId: "github",
+          accountId: "1"
+        } as never)
+      )
+    )
+    assert.notEqual(yield* node.who(bearer(key)), 401)
+    yield* node.auth("/request-password-reset", { email })
+    const token = links.pop()!.split(/[/?]/)[2]
+    assert.equal(
+      (yield* node.auth("/reset-password", { token, newPassword: password })).status,
+      200
+    )
+    return [yield* node.who(bearer(key)), yield* node.documents.count("auth-account")]
+  })
+  yield* edit(node.documents, { emailVerified: false })
+  assert.deepEqual(yield* loginsAfterReset, [401, 1])
+  yield* edit(node.documents, { emailVerified: true })
+  assert.deepEqual(yield* loginsAfterReset, [email, 2])
 })

@@ -72,7 +72,11 @@ export const makeOptions = Effect.fnUntraced(function* (
     telemetry: { enabled: false },
     database: (all: BetterAuthOptions) =>
       Memberships.guard(
-        Revocations.guard(Adapter.make(store, models, all, guards), models),
+        Revocations.guard(
+          Adapter.make(store, models, all, guards),
+          models,
+          settings.userFields.includes("email")
+        ),
         options
       ),
     plugins: [

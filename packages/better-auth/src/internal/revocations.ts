@@ -1,6 +1,6 @@
 /**
  * Ends reset links together with a password or an address, other sessions together with a password, and impersonations
- * together with their admin (AC22, AC44, AC51).
+ * together with their admin (AC22, AC44, AC51, AC52).
  *
  * No index finds links or impersonations, and a transaction may not search a whole collection. So they are found
  * outside of it, and deleted in it.
@@ -13,7 +13,7 @@ import { ownSessionId } from "./promises.ts"
 type Row = Readonly<Record<string, any>>
 type Write = { readonly model: string; readonly where: Array<Where> }
 
-export const guard = (committed: DBAdapter, models: Models): DBAdapter => {
+export const guard = (committed: DBAdapter, models: Models, showsEmail: boolean): DBAdapter => {
   const findAll = ({ model, where }: Write) =>
     committed.findMany<Row>({ model, where, limit: Infinity })
 
@@ -34,6 +34,17 @@ export const guard = (committed: DBAdapter, models: Models): DBAdapter => {
   const endingLinks = ending("verification", "value")
   const endingImpersonations = ending("session", "impersonatedBy")
 
+  /** A reset proves the address. Whoever had set up the unverified account may be somebody else (AC52). */
+  const endUnprovenLogins = async (tx: DBAdapter, userIds: Array<string>) => {
+    const users = await findAll({ model: "user", where: among("id", userIds) })
+    const ids = idsOf(users.filter((user) => user["emailVerified"] !== true))
+    if (ids.length === 0) return
+    const others: Where = { field: "providerId", operator: "ne", value: "credential" }
+    await tx.deleteMany({ model: "account", where: [...among("userId", ids), others] })
+    for (const [model, field] of Object.entries({ apikey: "referenceId", passkey: "userId" }))
+      if (model in models) await tx.deleteMany({ model, where: among(field, ids) })
+  }
+
   /** `model` is `account` for a new password, and `user` for a new address. */
   const replacingLogin = <A>(
     adapter: DBAdapter,
@@ -45,6 +56,8 @@ export const guard = (committed: DBAdapter, models: Models): DBAdapter => {
     const own: Where = { field: "id", operator: "ne", value: ownSessionId() ?? "" }
     return adapter.transaction(async (tx) => {
       await tx.deleteMany({ model: "session", where: [...among("userId", userIds), own] })
+      if (showsEmail && ownSessionId() === undefined)
+        await endUnprovenLogins(tx as DBAdapter, userIds)
       return endingLinks(tx as DBAdapter, userIds, write)
     })
   }

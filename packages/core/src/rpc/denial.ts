@@ -12,7 +12,7 @@ const prefix = "NotAuthorized: "
 /** The journal of a workflow keeps only the name and the message of a defect. */
 const name = "DistriDenial"
 
-/** The `reason` after a lookup has failed. A gateway answers it with status 401. */
+/** How the `reason` ends after a lookup has failed. A gateway answers it with status 401. */
 export const sessionEnded = "the session of its user has ended; log in again"
 
 export const denialOf = (reason: string): Error =>
@@ -34,4 +34,4 @@ export const toNotAuthorized = (service: string, cause: Cause.Cause<unknown>) =>
 }
 
 export const hasSessionEnded = (exit: Exit.Exit<unknown, unknown>): boolean =>
-  Exit.isFailure(exit) && deniedFor(exit.cause) === sessionEnded
+  Exit.isFailure(exit) && deniedFor(exit.cause)?.endsWith(sessionEnded) === true

@@ -106,11 +106,12 @@ const lookupOf = (
   prepare: Prepare
 ): Evaluate<void> => {
   const who = `the lookup of ${nameOf(definition)}`
-  const run = prepare(body, who, sessionEnded)
+  const reason = `${who} refuses this user, or ${sessionEnded}`
+  const run = prepare(body, who, reason)
   const judge = (value: unknown) => {
     const slip = Verdict.slipOf(value)
     if (slip !== undefined) return Effect.die(Verdict.errorOf(who, slip))
-    return Verdict.isYes(value) ? Effect.void : deny(sessionEnded)
+    return Verdict.isYes(value) ? Effect.void : deny(reason)
   }
   return (user, reader) => Effect.flatMap(run(user, reader), judge)
 }

@@ -71,7 +71,7 @@ export const payloadCheck = (
 }
 
 const foreignPayload =
-  'its payload has a file that somebody else has uploaded, and that no rule shows to the caller; send the id of its document instead. A service that only the program calls needs callers: "nodes", and no user'
+  'its payload has a file that somebody else has uploaded, and that no rule shows to the caller; send the id of its document instead. A service that takes the files of its callers needs the option user, and one that only the program calls needs callers: "nodes"'
 
 /** A handler has only the files that were checked where they entered, unless it has named another user since. */
 export const checkReader = Effect.fnUntraced(function* (database: Raw, record: FileRecord) {
