@@ -77,3 +77,16 @@ test("[AC49] a visitor who declines returns to the application", function* () {
     assert.equal(location?.replace(node.url, ""), `${path}?error=access_denied`)
   }
 })
+
+test("[AC50] each sign-in of an unverified user with a provider sends the link", function* () {
+  const text = Schema.String
+  const Addressed = User.make("Me", Schema.Struct({ id: text, sessionId: text, email: text }))
+  const links: Array<string> = []
+  const mail = ({ url }: BetterAuth.Mail) => void links.push(url.split("/api/auth")[1]!)
+  const plugins = [company({ getUserInfo: async () => ({ ...profile, emailVerified: false }) })]
+  const node = yield* start(BetterAuth.make(Addressed, { mail, plugins }))
+  yield* Effect.andThen(signIn(node), signIn(node))
+  assert.lengthOf(links, 2)
+  yield* node.auth(links[1]!)
+  assert.equal(yield* node.who((yield* signIn(node)).login), profile.email)
+})

@@ -4,6 +4,7 @@ import { DistriNode } from "@distri/node"
 import { assert } from "@effect/vitest"
 import { apiKey } from "@better-auth/api-key"
 import { admin } from "better-auth/plugins/admin"
+import { magicLink } from "better-auth/plugins/magic-link"
 import { Cause, Effect, Schema } from "effect"
 import { vi } from "vitest"
 import { BetterAuth } from "../src/index.ts"
@@ -116,4 +117,63 @@ test("[AC52] a reset takes an unverified account from whoever has set it up", fu
   assert.deepEqual(yield* loginsAfterReset, [401, 1])
   yield* edit(node.documents, { emailVerified: true })
   assert.deepEqual(yield* loginsAfterReset, [email, 2])
+})
+
+test("[AC52] a magic link also ends the API keys of an unverified account", function* () {
+  let link = ""
+  const plugins = [
+    apiKey({ enableSessionForAPIKeys: true }),
+    magicLink({ sendMagicLink: async ({ url }) => void (link = url.split("/api/auth")[1]!) })
+  ]
+  const auth = BetterAuth.make(Me, { emailAndPassword, plugins })
+  const node = yield* start(auth)
+  const userId = (yield* node.signUp("ada")).json.user.id
+  yield* edit(node.documents, { emailVerified: false })
+  const { key } = yield* node.onNode(auth.use(({ api }) => api.createApiKey({ body: { userId } })))
+  assert.notEqual(yield* node.who(bearer(key)), 401)
+  yield* node.auth("/sign-in/magic-link", { email })
+  assert.equal(yield* node.who((yield* node.auth(link)).login), email)
+  assert.equal(yield* node.who(bearer(key)), 401)
+})
+
+test("[AC50] an address that an admin has replaced is not verified", function* () {
+  const node = yield* start(BetterAuth.make(Me, { emailAndPassword, plugins: [admin()] }))
+  const { json, login } = yield* node.signUp("ada")
+  yield* edit(node.documents, { role: "admin", emailVerified: true })
+  const isVerifiedAs = (address: string) =>
+    Effect.map(
+      node.auth("/admin/update-user", { userId: json.user.id, data: { email: address } }, login),
+      (response) => response.json.emailVerified
+    )
+  assert.deepEqual(
+    [yield* isVerifiedAs(email), yield* isVerifiedAs("b@example.com")],
+    [true, false]
+  )
+})
+
+test("[AC51] a sign-in with the old password fails if a new one is set meanwhile", function* () {
+  let meanwhile: (() => Promise<unknown>) | undefined
+  const hashing = {
+    hash: async (text: string) => text,
+    verify: async (input: { hash: string; password: string }) => {
+      await meanwhile?.()
+      return input.hash === input.password
+    }
+  }
+  const node = yield* start(
+    BetterAuth.make(Me, { emailAndPassword: { enabled: true, password: hashing } })
+  )
+  yield* node.signUp("ada")
+  assert.equal((yield* node.signIn("ada")).status, 200)
+  const set = { password: "another password" }
+  meanwhile = () =>
+    Effect.runPromise(
+      node.documents.execute({
+        _tag: "UpdateDocuments",
+        collection: "auth-account",
+        filter: {},
+        set
+      })
+    )
+  assert.equal((yield* node.signIn("ada")).status, 401)
 })

@@ -86,6 +86,7 @@ export const makeOptions = Effect.fnUntraced(function* (
       ...(hasMail ? [senders] : []),
       Plugins.gatewayOrigins,
       Plugins.ownSession,
+      ...(requiresEmail ? [Plugins.verifyingProviders] : []),
       Plugins.keyLimitWarning(),
       Plugins.failedLists,
       Plugins.providerRoutes,

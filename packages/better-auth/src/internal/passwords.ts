@@ -14,7 +14,7 @@ import { constTrue } from "effect/Function"
 import * as Latch from "effect/Latch"
 import * as Option from "effect/Option"
 import { AsyncLocalStorage } from "node:async_hooks"
-import { run } from "./promises.ts"
+import { noteProvenHash, run } from "./promises.ts"
 import * as Scrypt from "./scrypt.ts"
 import { needsHash } from "./services.ts"
 import type { Settings } from "./settings.ts"
@@ -148,11 +148,16 @@ export const make = Effect.fnUntraced(function* ({ options }: Settings) {
     )
   }
 
+  const verify = limited(own?.verify ?? scrypt.verify)
   return {
     inTurn,
     password: {
       hash: limited(own?.hash ?? scrypt.hash),
-      verify: limited(own?.verify ?? scrypt.verify)
+      verify: async (input: Parameters<typeof verify>[0]) => {
+        const isRight = await verify(input)
+        if (isRight) noteProvenHash(input.hash)
+        return isRight
+      }
     }
   }
 })

@@ -32,6 +32,22 @@ export const ownSession: BetterAuthPlugin = {
   })
 }
 
+/** Only with this option does a provider's sign-in send the link to an unverified user (AC50). */
+export const verifyingProviders: BetterAuthPlugin = {
+  id: "distri-verifying-providers",
+  hooks: {
+    before: [
+      {
+        matcher: ({ path }) => /callback|^\/sign-in\/social/.test(path ?? ""),
+        handler: createAuthMiddleware(async ({ context }) => {
+          for (const provider of context.socialProviders)
+            provider.options = { ...provider.options, requireEmailVerification: true } as never
+        })
+      }
+    ]
+  }
+}
+
 const after = (
   id: string,
   route: string,

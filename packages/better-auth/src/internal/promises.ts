@@ -19,6 +19,7 @@ interface Call {
   failedRead?: unknown
   isFromProvider?: boolean
   sessionId?: string | undefined
+  provenHash?: string | undefined
 }
 
 const calls = new AsyncLocalStorage<Call>()
@@ -87,6 +88,14 @@ export const noteSession = (id: string | undefined): void => {
 
 /** The session from which this call sets a password, if it has one. */
 export const ownSessionId = (): string | undefined => calls.getStore()?.sessionId
+
+export const noteProvenHash = (hash: string | undefined): void => {
+  const call = calls.getStore()
+  if (call) call.provenHash = hash
+}
+
+/** The stored hash against which this call has checked a password. */
+export const provenHash = (): string | undefined => calls.getStore()?.provenHash
 
 /** Runs `effect` with the services of the fiber that has called better-auth, but not as its actor. */
 export const run = <A, E>(effect: Effect.Effect<A, E, any>): Promise<A> => {

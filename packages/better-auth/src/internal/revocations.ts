@@ -6,9 +6,10 @@
  * outside of it, and deleted in it.
  */
 import type { DBAdapter, Where } from "better-auth/adapters"
+import { APIError } from "better-auth/api"
 import * as Arrays from "effect/Array"
 import type { Models } from "./models.ts"
-import { ownSessionId } from "./promises.ts"
+import { noteProvenHash, ownSessionId, provenHash } from "./promises.ts"
 
 type Row = Readonly<Record<string, any>>
 type Write = { readonly model: string; readonly where: Array<Where> }
@@ -34,7 +35,7 @@ export const guard = (committed: DBAdapter, models: Models, showsEmail: boolean)
   const endingLinks = ending("verification", "value")
   const endingImpersonations = ending("session", "impersonatedBy")
 
-  /** A reset proves the address. Whoever had set up the unverified account may be somebody else (AC52). */
+  /** A reset or a magic link proves the address. Whoever had set up the unverified account may be somebody else (AC52). */
   const endUnprovenLogins = async (tx: DBAdapter, userIds: Array<string>) => {
     const users = await findAll({ model: "user", where: among("id", userIds) })
     const ids = idsOf(users.filter((user) => user["emailVerified"] !== true))
@@ -53,12 +54,44 @@ export const guard = (committed: DBAdapter, models: Models, showsEmail: boolean)
     write: (tx: DBAdapter) => Promise<A>
   ) => {
     if (model !== "account" || userIds.length === 0) return endingLinks(adapter, userIds, write)
+    noteProvenHash(undefined)
     const own: Where = { field: "id", operator: "ne", value: ownSessionId() ?? "" }
     return adapter.transaction(async (tx) => {
       await tx.deleteMany({ model: "session", where: [...among("userId", userIds), own] })
       if (showsEmail && ownSessionId() === undefined)
         await endUnprovenLogins(tx as DBAdapter, userIds)
       return endingLinks(tx as DBAdapter, userIds, write)
+    })
+  }
+
+  /** Checking a password takes long enough for a reset to come in between, and miss this session (AC51). */
+  const createSession = (
+    adapter: DBAdapter,
+    input: Parameters<DBAdapter["create"]>[0],
+    hash: string
+  ) =>
+    adapter.transaction(async (tx) => {
+      const where = among("userId", [input.data["userId"]])
+      const accounts = await tx.findMany<Row>({ model: "account", where })
+      if (accounts.some((account) => account["password"] === hash)) return tx.create(input)
+      throw new APIError("UNAUTHORIZED", {
+        code: "INVALID_EMAIL_OR_PASSWORD",
+        message: "Invalid email or password"
+      })
+    })
+
+  const updateUser = async (adapter: DBAdapter, input: Write & { readonly update: Row }) => {
+    const userIds = await withNewLogin(input)
+    // better-auth leaves an address verified if an admin replaces it (AC50).
+    const update = userIds.length > 0 ? { emailVerified: false, ...input.update } : input.update
+    if (!showsEmail || input.update["emailVerified"] !== true)
+      return endingLinks(adapter, userIds, (tx) => tx.update({ ...input, update }))
+    // Before a magic link verifies a user, better-auth deletes the user's accounts, but nothing else.
+    const ids = idsOf(await findAll(input))
+    const hasAccount = (await findAll({ model: "account", where: among("userId", ids) })).length > 0
+    return adapter.transaction(async (tx) => {
+      if (!hasAccount) await endUnprovenLogins(tx as DBAdapter, ids)
+      return endingLinks(tx as DBAdapter, userIds, (inner) => inner.update(input))
     })
   }
 
@@ -80,12 +113,16 @@ export const guard = (committed: DBAdapter, models: Models, showsEmail: boolean)
 
   const guarded = (adapter: DBAdapter): DBAdapter => ({
     ...adapter,
-    create: async (input) =>
-      replacingLogin(adapter, input.model, await withFirstPassword(input.model, input.data), (tx) =>
-        tx.create(input)
-      ),
+    create: async (input) => {
+      const hash = input.model === "session" ? provenHash() : undefined
+      if (hash !== undefined) return createSession(adapter, input as never, hash) as never
+      const userIds = await withFirstPassword(input.model, input.data)
+      return replacingLogin(adapter, input.model, userIds, (tx) => tx.create(input))
+    },
     update: async (input) =>
-      replacingLogin(adapter, input.model, await withNewLogin(input), (tx) => tx.update(input)),
+      input.model === "user"
+        ? (updateUser(adapter, input) as never)
+        : replacingLogin(adapter, input.model, await withNewLogin(input), (tx) => tx.update(input)),
     updateMany: async (input) =>
       replacingLogin(adapter, input.model, await withNewLogin(input), (tx) => tx.updateMany(input)),
     delete: async (input) =>
