@@ -144,6 +144,21 @@ it.effect("[GW82] with Supabase's secret, an anonymous sign-in is a login only i
   })
 )
 
+it.effect("[GW83] a login has no address that its token calls unverified", () =>
+  Effect.gen(function* () {
+    const { authenticate } = Jwt.make({ secret })
+    const seen = yield* Effect.forEach(
+      [false, "false", true, "true", undefined],
+      (email_verified) => {
+        const claims = { sub: "a", exp: 10, email: "a@b.test", email_verified }
+        const token = written({ alg: "HS256" }, claims, hmac)
+        return Effect.map(authenticate({ token }), (login) => "email" in login!)
+      }
+    )
+    assert.deepEqual(seen, [false, false, true, true, true])
+  })
+)
+
 it.effect("[GW23] refuses claims of a wrong type, an empty subject, and a critical header", () =>
   Effect.gen(function* () {
     const claims = { sub: "ada", exp: 10 }

@@ -95,6 +95,8 @@ export const remembering = (
       const { exp, sub } = claims as Jwt.RegisteredClaims
       if (!sub) return yield* Effect.fail(new Refusal("its subject is empty"))
       const login: Login = { ...claims, id: sub, token }
+      // Anybody can sign up at a provider with another person's address (GW83).
+      if (String(login["email_verified"]) === "false") delete (login as { email?: unknown }).email
       if (known.size >= rememberedMax) known = new Map()
       known.set(token, { login, untilMs: Math.min(exp! * 1000, nowMs + rememberMs) })
       return copy(login)
