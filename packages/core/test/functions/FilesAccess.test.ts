@@ -4,6 +4,7 @@ import { Cause, type Context, Effect, Layer, Option, Redacted, Schema, Stream } 
 import { RpcGroup } from "effect/rpc"
 import { fileOf } from "../../../harness/albums.ts"
 import { clientAs, cloudKey, keyOf } from "../../../harness/callers.ts"
+import { address } from "../../../harness/cloud.ts"
 import { ReadFile } from "../../src/functions/files/ReadFile.ts"
 import {
   asSystem,
@@ -50,7 +51,7 @@ const textOf = (file: StoredFile) =>
 const own = ({ id }: { readonly id: string }) => Effect.succeed({ reader: id })
 const bob = Me.as({ id: "bob" })
 
-const start = Effect.gen(function* () {
+const startWith = Effect.gen(function* () {
   const handlers = Layer.mergeAll(
     Shares.rules(Me, { read: own, write: own }),
     Send.toLayer(() => Effect.succeed(true)),
@@ -82,7 +83,9 @@ const start = Effect.gen(function* () {
       )
     ).pipe(asSystem, Effect.provide(context))
   return { client, context, file, store }
-}).pipe(
+})
+
+const start = startWith.pipe(
   Effect.provideServiceEffect(
     StandIn,
     Effect.sync(() => new MemoryBucket())
@@ -151,4 +154,32 @@ test("[FI17] only a key that is trusted with users or the database reads a file 
     "secret",
     "NotAuthorized"
   ])
+})
+
+test("[FI19] a node without users gives nobody the file of a user", function* () {
+  const bucket = new MemoryBucket()
+  const { file } = yield* Effect.provideService(startWith, StandIn, bucket)
+  const { context } = yield* startNode(RpcGroup.make(ForGuests), ForGuests.toLayer(textOf), {
+    listen: address(7402),
+    seeds: [address(7401)],
+    collections: [Scans],
+    database: "nodes"
+  }).pipe(Effect.provideService(StandIn, bucket))
+  const own = yield* Effect.provideContext(Files.put(fileOf("public")), context)
+  const [shop, to] = [yield* clientAs(keyOf("shop"), [7402]), { node: address(7402) as never }]
+  const ask = (each: StoredFile) =>
+    Effect.all([
+      tagOf(shop.call(ForGuests, each, to)),
+      tagOf(
+        Stream.mkString(
+          Stream.decodeText(
+            shop.stream(ReadFile, { fileId: each.fileId, start: 0, end: each.size }, to)
+          )
+        )
+      )
+    ])
+  assert.deepEqual(yield* ask(own), ["public", "public"])
+  const [called, read] = yield* ask(file)
+  assert.equal(called, "NotAuthorized")
+  assert.notEqual(read, "secret")
 })

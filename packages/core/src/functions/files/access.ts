@@ -8,6 +8,7 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Redacted from "effect/Redacted"
+import type * as SchemaAST from "effect/SchemaAST"
 import { outside } from "../../database/caller/internal/gated.ts"
 import type { Database } from "../../database/node/Database.ts"
 import {
@@ -17,8 +18,9 @@ import {
   Holds,
   referencesIn
 } from "../../database/node/internal/fileRecords.ts"
-import { idPattern } from "../../database/protocol/StoredFile.ts"
+import { idPattern, isStoredFile } from "../../database/protocol/StoredFile.ts"
 import { Acting, CurrentPlace, type Named, type Place } from "../../rpc/Actor.ts"
+import { mapChildren } from "../../rpc/codec/Parts.ts"
 import { deny } from "../../rpc/denial.ts"
 import type { PayloadCheck } from "../../rpc/internal/intercept.ts"
 import { redirect } from "../../rpc/RequestContext.ts"
@@ -31,7 +33,7 @@ type Raw = Database["Service"]
 export const usersOf = (services: Iterable<Service.Any>) =>
   Array.from(services).flatMap((service) => Service.optionsOf(service).user ?? [])
 
-/** If not, the node has nobody to keep apart. */
+/** If not, the node protects only the files that users have uploaded to other nodes. */
 export const hasUsers = ({ host }: Raw, services: Iterable<Service.Any>): boolean =>
   host!.gate.options.ruled.size > 0 || usersOf(services).length > 0
 
@@ -46,12 +48,12 @@ export const payloadCheck = (
   database: Raw,
   services: ReadonlyMap<string, Service.Any>
 ): PayloadCheck => {
-  const applies = hasUsers(database, services.values())
+  const isShared = !hasUsers(database, services.values())
   return (service) => {
     const { callers, kind, user } = Service.optionsOf(service)
     const isOwnCall = callers === "nodes" && user === undefined
-    if (!applies || !services.has(service._tag) || kind === "mutation" || isOwnCall)
-      return undefined
+    if (!services.has(service._tag) || kind === "mutation" || isOwnCall) return undefined
+    if (isShared && !hasFile(service.payloadSchema.ast)) return undefined
     const place = { name: service._tag, isBackground: false }
     const check = Effect.fnUntraced(
       function* (fileId: string) {
@@ -59,7 +61,8 @@ export const payloadCheck = (
         const actor =
           user && ({ _tag: "Named", kind: user.key, user: caller, lookup: "due" } as const)
         const record = yield* recordOf(database, fileId)
-        if (record && !(yield* mayHave(database, record, actor, place))) yield* deny(foreignPayload)
+        if (record === undefined || (isShared && !record.owner)) return
+        if (!(yield* mayHave(database, record, actor, place))) yield* deny(foreignPayload)
       },
       Effect.catch(({ message }) => redirect(message))
     )
@@ -70,10 +73,17 @@ export const payloadCheck = (
   }
 }
 
+const hasFile = (ast: SchemaAST.AST): boolean => {
+  let has = isStoredFile(ast)
+  if (ast._tag === "Suspend") return true
+  mapChildren(ast, (child) => ((has ||= hasFile(child)), child))
+  return has
+}
+
 const foreignPayload =
   'its payload has a file that somebody else has uploaded, and that no rule shows to the caller; send the id of its document instead. A service that takes the files of its callers needs the option user, and one that only the program calls needs callers: "nodes"'
 
-/** A handler has only the files that were checked where they entered, unless it has named another user since. */
+/** A handler needs no check, because it has only the files that were checked where they entered. */
 export const checkReader = Effect.fnUntraced(function* (database: Raw, record: FileRecord) {
   const [actor, place] = [yield* Acting, yield* CurrentPlace]
   if (actor === undefined && place === undefined)
