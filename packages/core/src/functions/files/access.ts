@@ -19,12 +19,14 @@ import {
   referencesIn
 } from "../../database/node/internal/fileRecords.ts"
 import { idPattern, isStoredFile } from "../../database/protocol/StoredFile.ts"
+import { PeerIdentity } from "../../rpc/Access.ts"
 import { Acting, CurrentPlace, type Named, type Place } from "../../rpc/Actor.ts"
 import { mapChildren } from "../../rpc/codec/Parts.ts"
 import { deny } from "../../rpc/denial.ts"
 import type { PayloadCheck } from "../../rpc/internal/intercept.ts"
 import { redirect } from "../../rpc/RequestContext.ts"
 import * as Service from "../../rpc/Service.ts"
+import { ReadFile } from "./ReadFile.ts"
 
 /** Without a gate, because a record and its holds belong to no user. */
 type Raw = Database["Service"]
@@ -49,7 +51,16 @@ export const payloadCheck = (
   services: ReadonlyMap<string, Service.Any>
 ): PayloadCheck => {
   const isShared = !hasUsers(database, services.values())
+  // A check of the payload can still redirect, because the stream has not opened yet.
+  const checkRead = Effect.fnUntraced(
+    function* ({ fileId }: { readonly fileId: string }) {
+      if ((yield* PeerIdentity)._tag === "Client" && (yield* recordOf(database, fileId))?.owner)
+        yield* redirect("a user owns this file, and only a node with users knows whom it trusts")
+    },
+    Effect.catch(({ message }) => redirect(message))
+  )
   return (service) => {
+    if (isShared && service._tag === ReadFile._tag) return checkRead as never
     const { callers, kind, user } = Service.optionsOf(service)
     const isOwnCall = callers === "nodes" && user === undefined
     if (!services.has(service._tag) || kind === "mutation" || isOwnCall) return undefined

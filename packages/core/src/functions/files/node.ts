@@ -28,7 +28,6 @@ import { Halt } from "../../Halt.ts"
 import { type Callers, judgeCaller, PeerIdentity } from "../../rpc/Access.ts"
 import { deny } from "../../rpc/denial.ts"
 import { baseName, slices, type StreamedFile } from "../../rpc/files.ts"
-import { redirect } from "../../rpc/RequestContext.ts"
 import type * as Service from "../../rpc/Service.ts"
 import { NodeStorage } from "../../storage/NodeStorage.ts"
 import { isNotFound, StorageError } from "../../storage/StorageError.ts"
@@ -65,7 +64,7 @@ const make = Effect.fnUntraced(function* (services: ReadonlyArray<Service.Any>) 
 export const layer = (services: ReadonlyArray<Service.Any>, database: Callers | undefined) =>
   Layer.provideMerge(
     ReadFile.toLayer(({ fileId, ...range }) =>
-      Effect.andThen(checkGateway(fileId, services, database), FileHost).pipe(
+      Effect.andThen(checkGateway(services, database), FileHost).pipe(
         Effect.map(({ read }) => read(fileId, range)),
         Stream.unwrap,
         Stream.map(slices),
@@ -77,22 +76,13 @@ export const layer = (services: ReadonlyArray<Service.Any>, database: Callers | 
 
 /** Whoever may name any user, or read any document, could get any file anyway (FI17). */
 const checkGateway = Effect.fnUntraced(function* (
-  fileId: string,
   services: ReadonlyArray<Service.Any>,
   database: Callers | undefined
 ) {
   const identity = yield* PeerIdentity
-  if (identity._tag !== "Client") return
+  if (identity._tag !== "Client" || !Access.hasUsers(yield* RawDatabase, services)) return
   if (Access.usersOf(services).some(({ trust }) => trust.includes(identity.name))) return
   if (typeof database === "function" && !judgeCaller(database, { identity }, constVoid)) return
-  const raw = yield* RawDatabase
-  if (!Access.hasUsers(raw, services)) {
-    const record = yield* Effect.mapError(Access.recordOf(raw, fileId), ofDatabase)
-    if (!record?.owner) return
-    return yield* redirect(
-      "a user owns this file, and this node has no users; if no node has, admit this key with the option database"
-    )
-  }
   yield* deny(
     "this key may not read files by their id; list its name in the option trust of a user"
   )
