@@ -18,9 +18,11 @@ const startWith = Effect.fnUntraced(function* (queue: Queue.Queue<"ticks", Schem
   const runs: Array<string> = []
   const worker = queue.consume((value) => Effect.sync(() => void runs.push(value)))
   const node = yield* start(() => Effect.void, Layer.fresh(worker))
-  const { call } = yield* node.onNode(Client.use(Effect.succeed))
   const { documents } = yield* node.onNode(Database.use(Effect.succeed))
-  const listed = Effect.map(call(ListSchedules, { queue: "ticks" }), ({ schedules }) => schedules)
+  const listed = Client.use(({ call }) => call(ListSchedules, { queue: "ticks" })).pipe(
+    Effect.map(({ schedules }) => schedules),
+    node.asOperator
+  )
   return { ...node, runs, listed, documents }
 })
 

@@ -272,7 +272,11 @@ long(
         )
         // The node refuses another tenant's file (FI15).
         const ending = user === bob && expected === "refused" ? "NotAuthorized" : "succeeded"
-        assert.deepStrictEqual(outcome.coverage[call], { [ending]: 1 })
+        const endings = Object.entries(outcome.coverage[call]!)
+        assert.deepStrictEqual(
+          endings.filter(([key]) => !key.startsWith("hint")),
+          [[ending, 1]]
+        )
         assert.deepStrictEqual(
           outcome.exposed!.map(({ subject }) => subject),
           user === ada || expected === "refused" ? [] : [...expected]

@@ -14,7 +14,7 @@ import { noteProvenHash, ownSessionId, provenHash } from "./promises.ts"
 type Row = Readonly<Record<string, any>>
 type Write = { readonly model: string; readonly where: Array<Where> }
 
-export const guard = (committed: DBAdapter, models: Models, showsEmail: boolean): DBAdapter => {
+const makeEndings = (committed: DBAdapter, models: Models) => {
   const findAll = ({ model, where }: Write) =>
     committed.findMany<Row>({ model, where, limit: Infinity })
 
@@ -46,6 +46,31 @@ export const guard = (committed: DBAdapter, models: Models, showsEmail: boolean)
       if (model in models) await tx.deleteMany({ model, where: among(field, ids) })
   }
 
+  return { endingImpersonations, endingLinks, endUnprovenLogins, findAll }
+}
+
+/** Checking a password takes long enough for a reset to come in between, and miss this session (AC51). */
+const createSession = (
+  adapter: DBAdapter,
+  input: Parameters<DBAdapter["create"]>[0],
+  hash: string
+) =>
+  adapter.transaction(async (tx) => {
+    const where = among("userId", [input.data["userId"]])
+    const accounts = await tx.findMany<Row>({ model: "account", where })
+    if (accounts.some((account) => account["password"] === hash)) return tx.create(input)
+    throw new APIError("UNAUTHORIZED", {
+      code: "INVALID_EMAIL_OR_PASSWORD",
+      message: "Invalid email or password"
+    })
+  })
+
+export const guard = (committed: DBAdapter, models: Models, showsEmail: boolean): DBAdapter => {
+  const { endingImpersonations, endingLinks, endUnprovenLogins, findAll } = makeEndings(
+    committed,
+    models
+  )
+
   /** `model` is `account` for a new password, and `user` for a new address. */
   const replacingLogin = <A>(
     adapter: DBAdapter,
@@ -63,22 +88,6 @@ export const guard = (committed: DBAdapter, models: Models, showsEmail: boolean)
       return endingLinks(tx as DBAdapter, userIds, write)
     })
   }
-
-  /** Checking a password takes long enough for a reset to come in between, and miss this session (AC51). */
-  const createSession = (
-    adapter: DBAdapter,
-    input: Parameters<DBAdapter["create"]>[0],
-    hash: string
-  ) =>
-    adapter.transaction(async (tx) => {
-      const where = among("userId", [input.data["userId"]])
-      const accounts = await tx.findMany<Row>({ model: "account", where })
-      if (accounts.some((account) => account["password"] === hash)) return tx.create(input)
-      throw new APIError("UNAUTHORIZED", {
-        code: "INVALID_EMAIL_OR_PASSWORD",
-        message: "Invalid email or password"
-      })
-    })
 
   const updateUser = async (adapter: DBAdapter, input: Write & { readonly update: Row }) => {
     const userIds = await withNewLogin(input)

@@ -1,5 +1,5 @@
 /** Three nodes with disks import the unfinished runs at the same time, and lose power while they do. */
-import { CloudNode } from "@distri/core"
+import { Client, CloudNode } from "@distri/core"
 import { Random, Sim } from "@distri/simulation"
 import { Cause, Clock, Effect, Layer } from "effect"
 import { RpcGroup } from "effect/rpc"
@@ -56,7 +56,9 @@ export const run = Effect.fnUntraced(function* (seed: number) {
     yield* sleepUntil(workAtMs)
     yield* Effect.provideContext(Layer.build(program.layer), runner)
     if (!isFirst) return
-    yield* Effect.timeout(Effect.provideContext(finishAll(program.starts), runner), "1 minute")
+    const operator = Client.layer({ seeds: [(yield* CloudNode).address], operator: true })
+    const finish = Effect.provide(finishAll(program.starts), operator)
+    yield* Effect.timeout(Effect.provideContext(finish, runner), "1 minute")
     isDone = true
   })
 

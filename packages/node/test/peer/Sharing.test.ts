@@ -1,6 +1,6 @@
 // @module-tag long
 import { assert, it } from "@effect/vitest"
-import { Database, defaultPeerLimits, Envelope, PeerLimits } from "@distri/core"
+import { asSystem, Database, defaultPeerLimits, Envelope, PeerLimits } from "@distri/core"
 import * as Grant from "@distri/core/peer/Grant"
 import type { Signed } from "@distri/core/peer/Signed"
 import * as Effect from "effect/Effect"
@@ -124,7 +124,7 @@ it.live("[PE10] a node's data cannot decrypt a resource without the viewer's key
       )
       for (const secret of [picture, Redacted.value(contentKey), exchange, signing, share, dataKey])
         assert.isFalse(contains(all, secret))
-    }).pipe(Effect.provideContext(services))
+    }).pipe(asSystem, Effect.provideContext(services))
   })
 )
 

@@ -67,7 +67,10 @@ export const run = Effect.fnUntraced(function* (seed: number) {
     yield* Effect.promise(() => Promise.all(pages.map((page) => page.actUntil(faultsEndMs))))
     yield* Effect.sleep(faultMaxMs)
     yield* Effect.promise(() => settle(pages, history))
-    const checkNow = Effect.provide(check(performance.now()), Client.layer({ seeds }))
+    const checkNow = Effect.provide(
+      check(performance.now()),
+      Client.layer({ seeds, operator: true })
+    )
     yield* checkNow
     for (const page of pages) page.burst("plain")
     yield* Effect.promise(() => settle(pages, history))
