@@ -177,3 +177,16 @@ test("[AC51] a sign-in with the old password fails if a new one is set meanwhile
     )
   assert.equal((yield* node.signIn("ada")).status, 401)
 })
+
+test("[AC52] an ordinary verification keeps the logins of a user without a password", function* () {
+  const { links, mail } = mailbox()
+  const plugins = [apiKey({ enableSessionForAPIKeys: true })]
+  const auth = BetterAuth.make(Me, { mail, plugins })
+  const node = yield* start(auth)
+  const { id: userId } = yield* node.onNode(auth.addUser({ name: "ada" }))
+  yield* edit(node.documents, { emailVerified: false, email })
+  const { key } = yield* node.onNode(auth.use(({ api }) => api.createApiKey({ body: { userId } })))
+  yield* node.auth("/send-verification-email", { email })
+  yield* node.auth(links.pop()!)
+  assert.equal(yield* node.who(bearer(key)), email)
+})

@@ -9,7 +9,7 @@ import {
 import * as Arrays from "effect/Array"
 import * as Record from "effect/Record"
 import type { Model } from "./models.ts"
-import { noteProvider, noteSession, takeFailedRead } from "./promises.ts"
+import { noteProvider, noteRoute, noteSession, takeFailedRead } from "./promises.ts"
 import { originsHeader } from "./services.ts"
 
 export const gatewayOrigins: BetterAuthPlugin = {
@@ -24,11 +24,20 @@ const notingSession = {
     noteSession(request?.context.session?.session.id)
 }
 
-/** Tells the adapter which session outlasts a new password (AC51). */
+const notingRoute = {
+  before: async (_: unknown, request: GenericEndpointContext | null) => noteRoute(request?.path)
+}
+
+/** Tells the adapter which session outlasts a new password (AC51), and how a user is verified (AC52). */
 export const ownSession: BetterAuthPlugin = {
   id: "distri-own-session",
   init: () => ({
-    options: { databaseHooks: { account: { create: notingSession, update: notingSession } } }
+    options: {
+      databaseHooks: {
+        account: { create: notingSession, update: notingSession },
+        user: { update: notingRoute }
+      }
+    }
   })
 }
 

@@ -20,6 +20,7 @@ interface Call {
   isFromProvider?: boolean
   sessionId?: string | undefined
   provenHash?: string | undefined
+  isLoginByMail?: boolean
 }
 
 const calls = new AsyncLocalStorage<Call>()
@@ -88,6 +89,14 @@ export const noteSession = (id: string | undefined): void => {
 
 /** The session from which this call sets a password, if it has one. */
 export const ownSessionId = (): string | undefined => calls.getStore()?.sessionId
+
+export const noteRoute = (path: string | undefined): void => {
+  const call = calls.getStore()
+  if (call) call.isLoginByMail = path === "/magic-link/verify" || path === "/sign-in/email-otp"
+}
+
+/** Whether this call logs a user in by a link or a code from an email alone. */
+export const isLoginByMail = (): boolean => calls.getStore()?.isLoginByMail === true
 
 export const noteProvenHash = (hash: string | undefined): void => {
   const call = calls.getStore()

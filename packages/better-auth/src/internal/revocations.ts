@@ -9,7 +9,7 @@ import type { DBAdapter, Where } from "better-auth/adapters"
 import { APIError } from "better-auth/api"
 import * as Arrays from "effect/Array"
 import type { Models } from "./models.ts"
-import { noteProvenHash, ownSessionId, provenHash } from "./promises.ts"
+import { isLoginByMail, noteProvenHash, ownSessionId, provenHash } from "./promises.ts"
 
 type Row = Readonly<Record<string, any>>
 type Write = { readonly model: string; readonly where: Array<Where> }
@@ -93,13 +93,12 @@ export const guard = (committed: DBAdapter, models: Models, showsEmail: boolean)
     const userIds = await withNewLogin(input)
     // better-auth leaves an address verified if an admin replaces it (AC50).
     const update = userIds.length > 0 ? { emailVerified: false, ...input.update } : input.update
-    if (!showsEmail || input.update["emailVerified"] !== true)
+    if (!showsEmail || input.update["emailVerified"] !== true || !isLoginByMail())
       return endingLinks(adapter, userIds, (tx) => tx.update({ ...input, update }))
     // Before a magic link verifies a user, better-auth deletes the user's accounts, but nothing else.
     const ids = idsOf(await findAll(input))
-    const hasAccount = (await findAll({ model: "account", where: among("userId", ids) })).length > 0
     return adapter.transaction(async (tx) => {
-      if (!hasAccount) await endUnprovenLogins(tx as DBAdapter, ids)
+      await endUnprovenLogins(tx as DBAdapter, ids)
       return endingLinks(tx as DBAdapter, userIds, (inner) => inner.update(input))
     })
   }
