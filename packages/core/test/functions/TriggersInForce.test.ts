@@ -45,10 +45,10 @@ const toolsFor = Effect.fnUntraced(function* (cloud: Cloud) {
       yield* Effect.sleep("10 seconds")
     }),
     shows: (text: string) => until(dissent, (it) => (text ? it.includes(text) : it === "")),
-    logs: (text: string) =>
+    logs: (text: string, times = 1) =>
       until(
         Effect.sync(() => (log += cloud.takeLog())),
-        (all) => all.includes(text)
+        (all) => all.split(text).length > times
       ),
     writeDirectly: (at: number) =>
       Effect.match(client.call(Execute, { operation: deletion }, on(at)), {
@@ -104,7 +104,8 @@ onPostgres(test)(
     assert.equal(yield* total, 12)
 
     yield* deploy(2, earlier)
-    yield* logs("no longer in force, because no running node declares them; if they come back")
+    // On both nodes that kept running, whichever has made the change.
+    yield* logs("no longer in force, because no running node declares them; if they come back", 2)
     assert.deepEqual([yield* cloud.run(add), yield* writeDirectly(0)], ["done", "done"])
   },
   { ...program(), size: 3 }

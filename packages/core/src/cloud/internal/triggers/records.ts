@@ -13,7 +13,7 @@ import type { FunctionHost } from "../../../database/node/FunctionHost.ts"
 import { triggersCollection as collection } from "../../../database/node/internal/systemCollections.ts"
 import { findStoredExpiry } from "../../../database/node/internal/triggerGate.ts"
 import * as Records from "../../../database/node/internal/triggerRecords.ts"
-import { changeOf, type Voice } from "../../../database/node/pure/TriggersInForce.ts"
+import { changeOf, isAlike, type Voice } from "../../../database/node/pure/TriggersInForce.ts"
 import * as Host from "../../../functions/Host.ts"
 import { LogMember } from "../../../log/LogMember.ts"
 import { NodeTable } from "../../../nodes/NodeTable.ts"
@@ -81,6 +81,7 @@ const watch = Effect.fnUntraced(function* (
     Effect.forkScoped
   )
   let said: ReadonlyArray<string> = []
+  const report = makeReport(host, unseen)
   /** Returns whether only a change can lead to another decision. */
   const decide = Effect.gen(function* () {
     const state = yield* host.latest
@@ -97,7 +98,7 @@ const watch = Effect.fnUntraced(function* (
       const expiry = findStoredExpiry(state, id, own)
       if (expiry !== undefined) warnings.push(expiry)
       if (voices.some(({ declared }) => declared && declared.length < own.length)) unseen.add(id)
-      yield* update(host, state, id, voices, unseen.has(id))
+      yield* update(host, state, id, voices)
     }
     for (const line of warnings) if (!said.includes(line)) yield* Effect.logWarning(line)
     said = warnings
@@ -106,6 +107,7 @@ const watch = Effect.fnUntraced(function* (
   for (let pauseMs = 250; ;) {
     hasChanged.closeUnsafe()
     const isSettled = yield* Effect.orElseSucceed(decide, () => false)
+    yield* report
     if (isSettled) hasDecided.openUnsafe()
     yield* isSettled ? hasChanged.await : Effect.timeoutOption(hasChanged.await, pauseMs)
     pauseMs = isSettled ? 250 : Math.min(2 * pauseMs, 1000)
@@ -140,8 +142,7 @@ const update = Effect.fnUntraced(function* (
   host: Host.Host,
   state: State,
   id: string,
-  voices: ReadonlyArray<Voice>,
-  isBehind: boolean
+  voices: ReadonlyArray<Voice>
 ) {
   const own = host.triggers.declaredFor(id)
   const { added, next, removed } = changeOf(inForce(state, id) ?? [], own, voices)
@@ -157,12 +158,29 @@ const update = Effect.fnUntraced(function* (
         ? { _tag: "DeleteDocument", collection, id, ifRev }
         : { _tag: "UpdateDocument", collection, id, ifRev, replace: document }
   )
-  if (removed.length > 0)
-    yield* Effect.logWarning(
-      `the triggers ${quote(removed)} of "${id}" are no longer in force, because no running node declares them; if they come back, backfill what they maintain`
-    )
-  if (added.length > 0 && isBehind && hasDocuments(state, id))
-    yield* Effect.logWarning(
-      `the triggers ${quote(added)} of "${id}" are now in force on all nodes, and have not seen all earlier writes; backfill what they maintain`
-    )
 })
+
+const recordsOf = (state: State) =>
+  new Map(withRecord(state).map((id) => [id, inForce(state, id)!]))
+
+/** Logs each change of the records, whoever has made it: a write may take effect although its node never learns so. */
+const makeReport = (host: Host.Host, unseen: ReadonlySet<string>) => {
+  let known = recordsOf(host.current())
+  return Effect.gen(function* () {
+    const state = host.current()
+    const [before, now] = [known, (known = recordsOf(state))]
+    for (const id of new Set([...before.keys(), ...now.keys()])) {
+      const [old, next] = [before.get(id) ?? [], now.get(id) ?? []]
+      const removed = old.filter(({ name }) => !next.some((each) => each.name === name))
+      const added = next.filter((each) => !old.some((it) => isAlike(it, each)))
+      if (removed.length > 0)
+        yield* Effect.logWarning(
+          `the triggers ${quote(removed)} of "${id}" are no longer in force, because no running node declares them; if they come back, backfill what they maintain`
+        )
+      if (added.length > 0 && unseen.has(id) && hasDocuments(state, id))
+        yield* Effect.logWarning(
+          `the triggers ${quote(added)} of "${id}" are now in force on all nodes, and have not seen all earlier writes; backfill what they maintain`
+        )
+    }
+  })
+}
