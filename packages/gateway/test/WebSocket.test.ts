@@ -11,6 +11,7 @@ import * as RpcGroup from "effect/rpc/RpcGroup"
 import { once } from "node:events"
 import { WebSocket } from "ws"
 import { long } from "../../harness/tags.ts"
+import { Problem } from "../src/internal/http/problem.ts"
 import {
   Absent,
   bearer,
@@ -228,6 +229,13 @@ test("guards, writes by filter and transactions work through the WebSocket", fun
     return yield* tx.collection(Notes).add({ text: "copy", stars })
   })
   assert.strictEqual(Option.getOrThrow(yield* notes.get(id)).document.stars, 4)
+})
+
+test("[GW1] a login that is refused with status 403 fails as NotAuthorized", function* () {
+  const refusal = new Problem(403, "verify your address")
+  const { connect } = yield* start({ authenticate: () => Effect.fail(refusal) as never })
+  const page = yield* connect("ada")
+  assert.match(yield* failureOf(page.call(Buy, { item: "tea" })), /^NotAuthorized.*verify your/)
 })
 
 long(test)("[GW1] each WebSocket has the rights of its own user", function* () {

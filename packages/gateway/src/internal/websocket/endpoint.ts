@@ -84,7 +84,7 @@ export const webSocketRoute = Effect.fnUntraced(function* (
     accept(upgrader, exchange, "", constFalse).pipe(
       Effect.flatMap(({ connection, send }) => {
         if (status === 401) greet(send, exchange.request.headers["sec-websocket-protocol"])
-        return Handshake.reject(connection, { reason, passes: status !== 401 })
+        return Handshake.reject(connection, { reason, passes: status !== 401 && status !== 403 })
       }),
       Effect.scoped,
       Effect.timeoutOption(refusalTimeout),
