@@ -11,6 +11,7 @@ import {
   Client,
   Collection,
   Database,
+  db,
   Files,
   Query,
   Service,
@@ -45,9 +46,13 @@ class Items extends Service.make("Items", {
   success: Text
 }) {}
 class ById extends Service.make("ById", { user: Me, payload: Text, success: Text }) {}
+const download = { user: Me, payload: Text, success: Schema.NullOr(StoredFile) }
+class MadeUp extends Query.make("MadeUp", download) {}
+class Found extends Query.make("Found", download) {}
 
 const textOf = (file: StoredFile) =>
   Effect.orDie(Stream.mkString(Stream.decodeText(Files.read(file))))
+const guess = (fileId: string) => ({ fileId, name: "a", type: "text/plain", size: 6 })
 const own = ({ id }: { readonly id: string }) => Effect.succeed({ reader: id })
 const bob = Me.as({ id: "bob" })
 
@@ -62,9 +67,17 @@ const startWith = Effect.gen(function* () {
     Echo.toLayer((file) => Effect.succeed(file)),
     Nested.toLayer(() => Effect.succeed("secret")),
     Items.toLayer((files) => Stream.mkString(Stream.mapEffect(files, textOf))),
-    ById.toLayer((fileId) => textOf({ fileId, name: "a", type: "text/plain", size: 0 }))
+    ById.toLayer((fileId) => textOf(guess(fileId))),
+    MadeUp.toLayer((fileId) => Effect.succeed(guess(fileId))),
+    Found.toLayer(function* (fileId) {
+      const all = yield* asSystem(db(Shares).find({}))
+      return all.find(({ file }) => file?.fileId === fileId)?.file ?? null
+    })
   )
-  const Api = RpcGroup.make(Send, Read, ForGuests, Own, Relay, Echo, Nested, Items, ById)
+  const Api = RpcGroup.make(Send, Read, ForGuests, Own, Relay, Echo, Nested, Items, ById).add(
+    MadeUp,
+    Found
+  )
   const { context } = yield* startNode(Api, handlers, {
     collections: [Shares, Scans],
     database: (caller) => caller._tag === "Client" && caller.name === "export"
@@ -100,7 +113,9 @@ test("[FI15] a call names only a file that its caller has uploaded, or that a ru
     client.call(Relay, file),
     Effect.as(client.call(Echo, file), "secret"),
     client.call(Nested, nested),
-    client.upload(Items, Stream.make(file))
+    client.upload(Items, Stream.make(file)),
+    client.call(ById, file.fileId),
+    Effect.as(client.call(MadeUp, file.fileId), "secret")
   ]
   const gets = (as: typeof bob, expected: string) =>
     Effect.map(as(Effect.forEach(ways, (way) => tagOf(way))), (all) =>
@@ -119,7 +134,13 @@ test("[FI15] a call names only a file that its caller has uploaded, or that a ru
   yield* store(Shares, "bob", null)
   yield* gets(bob, "NotAuthorized")
   assert.equal(yield* tagOf(client.call(ForGuests, file)), "NotAuthorized")
-  assert.equal(yield* bob(tagOf(client.call(ById, file.fileId))), "ServiceFailed")
+})
+
+test("[FI15] a query returns the file of a document that it has read, and a file has its stored size", function* () {
+  const { client, file, store } = yield* start
+  yield* store(Shares, "eve")
+  assert.deepEqual(yield* bob(client.call(Found, file.fileId)), file)
+  assert.equal(yield* ada(tagOf(client.call(Read, { ...file, size: 1 }))), "ServiceFailed")
 })
 
 test("[FI16] a job or a route reads a file only if the user for whom it acts may have it", function* () {

@@ -78,13 +78,19 @@ test("[FN12] a subscription that middleware has refused recovers", function* ({ 
   assert.deepEqual(seen, ["Denied", "in"])
 })
 
-test("[AC15] a subscription ends when its middleware refuses later", function* ({ client, probe }) {
+test("[AC15] a subscription has no result while its middleware refuses", function* ({
+  client,
+  probe
+}) {
   const seen = yield* follow(client, Behind, "in")
   yield* Effect.sleep("12 seconds")
   assert.deepEqual(seen, ["in"])
   probe.isClosed = true
   yield* Effect.sleep("5 seconds")
   assert.deepEqual(seen, ["in", "Denied"])
+  probe.isClosed = false
+  yield* Effect.sleep("15 seconds")
+  assert.equal(seen.at(-1), "in")
 })
 
 test(

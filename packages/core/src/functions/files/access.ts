@@ -8,7 +8,6 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Redacted from "effect/Redacted"
-import type * as SchemaAST from "effect/SchemaAST"
 import { outside } from "../../database/caller/internal/gated.ts"
 import type { Database } from "../../database/node/Database.ts"
 import {
@@ -16,28 +15,20 @@ import {
   FileRecords,
   type Hold,
   Holds,
+  isFileId,
   referencesIn
 } from "../../database/node/internal/fileRecords.ts"
-import { idPattern, isStoredFile } from "../../database/protocol/StoredFile.ts"
 import { PeerIdentity } from "../../rpc/Access.ts"
 import { Acting, CurrentPlace, type Named, type Place } from "../../rpc/Actor.ts"
-import { mapChildren } from "../../rpc/codec/Parts.ts"
 import { deny } from "../../rpc/denial.ts"
-import type { PayloadCheck } from "../../rpc/internal/intercept.ts"
+import { PayloadCheck } from "../../rpc/internal/intercept.ts"
 import { redirect } from "../../rpc/RequestContext.ts"
 import * as Service from "../../rpc/Service.ts"
+import { hasFile } from "../declaresFiles.ts"
 import { ReadFile } from "./ReadFile.ts"
 
 /** Without a gate, because a record and its holds belong to no user. */
 type Raw = Database["Service"]
-
-/** The kinds of users that `services` have. */
-export const usersOf = (services: Iterable<Service.Any>) =>
-  Array.from(services).flatMap((service) => Service.optionsOf(service).user ?? [])
-
-/** If not, the node protects only the files that users have uploaded to other nodes. */
-export const hasUsers = ({ host }: Raw, services: Iterable<Service.Any>): boolean =>
-  host!.gate.options.ruled.size > 0 || usersOf(services).length > 0
 
 export const recordOf = ({ documents }: Raw, fileId: string) =>
   documents.get(FileRecords.collection, fileId).pipe(
@@ -50,7 +41,8 @@ export const payloadCheck = (
   database: Raw,
   services: ReadonlyMap<string, Service.Any>
 ): PayloadCheck => {
-  const isShared = !hasUsers(database, services.values())
+  // If not, the node protects only the files that users have uploaded to other nodes.
+  const { hasUsers } = database.host!.gate.options
   // A check of the payload can still redirect, because the stream has not opened yet.
   const checkRead = Effect.fnUntraced(
     function* ({ fileId }: { readonly fileId: string }) {
@@ -60,11 +52,11 @@ export const payloadCheck = (
     Effect.catch(({ message }) => redirect(message))
   )
   return (service) => {
-    if (isShared && service._tag === ReadFile._tag) return checkRead as never
+    if (!hasUsers && service._tag === ReadFile._tag) return checkRead as never
     const { callers, kind, user } = Service.optionsOf(service)
     const isOwnCall = callers === "nodes" && user === undefined
     if (!services.has(service._tag) || kind === "mutation" || isOwnCall) return undefined
-    if (isShared && !hasFile(service.payloadSchema.ast)) return undefined
+    if (!hasUsers && ![service.payloadSchema, service.successSchema].some(hasFile)) return undefined
     const place = { name: service._tag, isBackground: false }
     const check = Effect.fnUntraced(
       function* (fileId: string) {
@@ -72,23 +64,37 @@ export const payloadCheck = (
         const actor =
           user && ({ _tag: "Named", kind: user.key, user: caller, lookup: "due" } as const)
         const record = yield* recordOf(database, fileId)
-        if (record === undefined || (isShared && !record.owner)) return
+        if (record === undefined || (!hasUsers && !record.owner)) return
         if (!(yield* mayHave(database, record, actor, place))) yield* deny(foreignPayload)
       },
       Effect.catch(({ message }) => redirect(message))
     )
-    return (payload) => {
-      const fileIds = filesIn(payload)
+    return (payload: unknown) => {
+      // A query may look a file up by its id. `checkResult` sees whether it has done so.
+      const fileIds = filesIn(payload, kind !== "query")
       return fileIds && Effect.forEach(fileIds, check, { discard: true })
     }
   }
 }
 
-const hasFile = (ast: SchemaAST.AST): boolean => {
-  let has = isStoredFile(ast)
-  if (ast._tag === "Suspend") return true
-  mapChildren(ast, (child) => ((has ||= hasFile(child)), child))
-  return has
+/**
+ * For a query, which may make a `StoredFile` from an id in its payload. `check` treats the files of its result as part
+ * of that payload, unless the query has read a document with them. Undefined if the payload has no id.
+ */
+export const checkResult = (service: Service.Any, payload: unknown) => {
+  const unread = hasFile(service.successSchema) ? filesIn(payload, true) : undefined
+  return (
+    unread && {
+      onRead: (_: unknown, found: unknown) =>
+        referencesIn(found).forEach(({ fileId }) => unread.delete(fileId)),
+      check: (result: unknown) =>
+        Effect.flatMap(Effect.serviceOption(PayloadCheck), (checkOf) => {
+          const madeUp = [...(filesIn(result, false) ?? [])].filter((id) => unread.has(id))
+          const files = madeUp.map((fileId) => ({ fileId, size: 0 }))
+          return Option.getOrUndefined(checkOf)?.(service)?.(files) ?? Effect.void
+        })
+    }
+  )
 }
 
 const foreignPayload =
@@ -150,16 +156,20 @@ const mayHave = Effect.fnUntraced(function* (
   }
 })
 
-/** The ids of the values that `Files.read` would accept, whatever their schema. Undefined if there are none. */
-const filesIn = (payload: unknown): Set<string> | undefined => {
-  if (!isWalked(payload)) return undefined
+/**
+ * The ids of the values that `Files.read` would accept, whatever their schema, and with `isBareToo` all other ids of
+ * files. Undefined if there are none.
+ */
+const filesIn = (payload: unknown, isBareToo: boolean): Set<string> | undefined => {
+  if (!isWalked(payload)) return isBareToo && isFileId(payload) ? new Set([payload]) : undefined
   let fileIds: Set<string> | undefined
   const parts = new Set([payload])
   for (const part of parts) {
     const { fileId, size } = part as { readonly fileId?: unknown; readonly size?: unknown }
-    if (typeof fileId === "string" && size !== undefined && idPattern.test(fileId))
-      (fileIds ??= new Set()).add(fileId)
-    for (const child of childrenOf(part)) if (isWalked(child)) parts.add(child)
+    if (size !== undefined && isFileId(fileId)) (fileIds ??= new Set()).add(fileId)
+    for (const child of childrenOf(part))
+      if (isWalked(child)) parts.add(child)
+      else if (isBareToo && isFileId(child)) (fileIds ??= new Set()).add(child)
   }
   return fileIds
 }

@@ -47,7 +47,7 @@ export const areUsedBy = (
     .includes(true) ||
   Array.from(services).some(({ successSchema }) => isStoredFile(successSchema.ast))
 
-const make = Effect.fnUntraced(function* (services: ReadonlyArray<Service.Any>) {
+const make = Effect.gen(function* () {
   const { guard } = yield* Halt
   const fork = yield* FiberSet.makeRuntime<Effect.Services<typeof sweep>>()
   let isInUse = false
@@ -57,31 +57,28 @@ const make = Effect.fnUntraced(function* (services: ReadonlyArray<Service.Any>) 
     isInUse = true
     fork(guard(sweep))
   })
-  return FileHost.of({ put: yield* makePut, ...(yield* makeRead(services)) })
+  return FileHost.of({ put: yield* makePut, ...(yield* makeRead) })
 })
 
 /** `database`: the option of the node. */
-export const layer = (services: ReadonlyArray<Service.Any>, database: Callers | undefined) =>
+export const layer = (database: Callers | undefined) =>
   Layer.provideMerge(
     ReadFile.toLayer(({ fileId, ...range }) =>
-      Effect.andThen(checkGateway(services, database), FileHost).pipe(
+      Effect.andThen(checkGateway(database), FileHost).pipe(
         Effect.map(({ read }) => read(fileId, range)),
         Stream.unwrap,
         Stream.map(slices),
         Stream.flattenIterable
       )
     ),
-    Layer.effect(FileHost, make(services))
+    Layer.effect(FileHost, make)
   )
 
 /** Whoever may name any user, or read any document, could get any file anyway (FI17). */
-const checkGateway = Effect.fnUntraced(function* (
-  services: ReadonlyArray<Service.Any>,
-  database: Callers | undefined
-) {
+const checkGateway = Effect.fnUntraced(function* (database: Callers | undefined) {
   const identity = yield* PeerIdentity
-  if (identity._tag !== "Client" || !Access.hasUsers(yield* RawDatabase, services)) return
-  if (Access.usersOf(services).some(({ trust }) => trust.includes(identity.name))) return
+  const { hasUsers, trusted } = (yield* RawDatabase).host!.gate.options
+  if (identity._tag !== "Client" || !hasUsers || trusted.has(identity.name)) return
   if (typeof database === "function" && !judgeCaller(database, { identity }, constVoid)) return
   yield* deny(
     "this key may not read files by their id; list its name in the option trust of a user"
@@ -135,9 +132,9 @@ const begin = Effect.fnUntraced(function* (
   yield* documents.execute({ _tag: "Batch", operations: [add, updateRecord(id, freeNow)] })
 })
 
-const makeRead = Effect.fnUntraced(function* (services: ReadonlyArray<Service.Any>) {
+const makeRead = Effect.gen(function* () {
   const [database, storage] = [yield* RawDatabase, yield* NodeStorage]
-  const hasUsers = Access.hasUsers(database, services)
+  const { hasUsers } = database.host!.gate.options
   const recordOf = Effect.fnUntraced(function* (fileId: string) {
     const record = yield* Effect.mapError(Access.recordOf(database, fileId), ofDatabase)
     return record?.state === "stored" ? record : yield* new FileNotFound()

@@ -20,6 +20,7 @@ import * as Policies from "../access/policies.ts"
 import { DbRead } from "../DbRead.ts"
 import { type Definition, definitionKey, Runner, type Serve } from "../internal/definition.ts"
 import { fresh, type FreshUser, freshUser } from "../access/fresh.ts"
+import { checkResult } from "../files/access.ts"
 import { Withheld } from "../internal/forSchema.ts"
 import * as Limits from "../internal/limits.ts"
 import { type Owner, ownRun } from "../run/ownRun.ts"
@@ -122,12 +123,13 @@ const run = (
 export const readAt = (
   owner: Owner,
   state: State,
-  begin: (reader: DbRead["Service"]) => Effect.Effect<unknown, unknown>
+  begin: (reader: DbRead["Service"]) => Effect.Effect<unknown, unknown>,
+  onRead?: Parameters<typeof makeDbRead>[3]
 ) => {
   const { host } = owner
   let reader: Reader
   const result = ownRun(owner, (own) =>
-    begin(makeDbRead(own, (reader = readerOf(host, state, own.meter))))
+    begin(makeDbRead(own, (reader = readerOf(host, state, own.meter)), undefined, onRead))
   )
   return host.isExternal
     ? Effect.flatMap(Effect.exit(result), (exit) => reader.redirected() ?? exit)
@@ -140,15 +142,19 @@ export const serve: Serve = ({ consistency = "linearizable", service }, payload,
   const user = freshUser(service, context, policies)
   const payloads = fresh(service.payloadSchema, payload)
   const subject = () => subjectOf(Context.get(context, CurrentRequest))
-  const runAt = (state: State) =>
-    readAt({ host, name: service._tag, takesTurns: true }, state, (reader) =>
-      run(
-        definition,
-        Context.add(definition.context, DbRead, withSubject(reader, subject)),
-        user,
-        payloads
-      )
+  const files = checkResult(service, payload)
+  const begin = (reader: DbRead["Service"]) =>
+    run(
+      definition,
+      Context.add(definition.context, DbRead, withSubject(reader, subject)),
+      user,
+      payloads
     )
+  const runAt = (state: State) => {
+    const owner = { host, name: service._tag, takesTurns: true }
+    const result = readAt(owner, state, begin, files?.onRead)
+    return files ? Effect.tap(result, files.check) : result
+  }
   const runWhen = (found: typeof host.latest) =>
     Effect.matchEffect(found, { onFailure: ({ message }) => redirect(message), onSuccess: runAt })
   const state = host.stateNow({ consistency }, Context.get(context, CurrentRequest))

@@ -89,7 +89,7 @@ export const hold = ({ fileId, ...facts }: Reference, collection: string, id: st
 export const unknownFile =
   "a file does not exist, or has another size or type; upload it again, and store the result unchanged within a day"
 
-const isFileId = (value: unknown): value is string =>
+export const isFileId = (value: unknown): value is string =>
   typeof value === "string" && value.length === idLength && idPattern.test(value)
 
 /** Also as an update spells them: `{ "photo.fileId": ... }`. `value` has been validated. */
