@@ -18,7 +18,7 @@ import { choose, click, loses, sees, shoot, submit } from "./steps.ts"
 const [email, password, subject] = ["ada@example.test", "correct horse", "The printer is on fire"]
 
 it.live(
-  "[AC40] [AC41] [RM5] users sign up and work together, until a removal, a logout or a reset",
+  "[AC40] [AC41] [AC53] [RM5] users sign up and work together, until a removal, a logout or a reset",
   (context) => {
     skipIfMissing(context)
     return Effect.gen(function* () {
@@ -50,7 +50,19 @@ it.live(
         await submit(ada, "Log in", { email, password })
         await sees(ada, "Email not verified")
         await shoot(ada, "1-signed-up")
-        await ada.goto(link)
+        const phone = await openBeside(ada)
+        const verify = async (text: string) => {
+          await phone.getByLabel("password").fill(text)
+          await phone.getByRole("button").click()
+        }
+        await phone.goto(link)
+        await verify("another password")
+        await sees(phone, "not the password")
+        await shoot(phone, "1-another-device")
+        await verify(password)
+        await phone.waitForURL(`${url}/`)
+        await phone.close()
+        await submit(ada, "Log in", { email, password })
         await bob.goto(url)
         await submit(bob, "Single sign-on")
         await workTogether(ada, bob, outside.finishReply)

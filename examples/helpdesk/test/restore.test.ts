@@ -30,10 +30,13 @@ it.live(
       const headers = { cookie: "" }
       const old = yield* start(env, yield* newFolder, headers)
       const ada = { name: "Ada", email: "ada@example.test", password: "correct horse" }
-      yield* old.json("/api/auth/sign-up/email", ada)
+      const keepCookies = (reply: { readonly headers: Headers }) => {
+        const cookies = reply.headers.getSetCookie()
+        headers.cookie = cookies.map((each) => each.split(";")[0]).join("; ")
+      }
+      keepCookies(yield* old.send("/api/auth/sign-up/email", ada))
       const [link] = yield* Effect.promise(() => old.printed(/\/api\/auth\/verify-email[^\s"\\]+/))
-      const cookies = (yield* old.send(link)).headers.getSetCookie()
-      headers.cookie = cookies.map((each) => each.split(";")[0]).join("; ")
+      keepCookies(yield* old.send(link))
       const orgId = yield* old.json("/call/CreateOrg", { name: "Acme", slaSeconds: 3600 })
       const ticket = `/api/tickets/${(yield* old.json(`/api/orgs/${orgId}/tickets`, draft)).ticketId}`
       const file = yield* old.json(`${ticket}/files`, attachment)

@@ -393,8 +393,9 @@ test("[AC27] mails verify an address, invite, and reset a password", function* (
     })
   )
   yield* node.signUp("ada")
-  assert.equal((yield* node.signIn("ada")).status, 403)
-  yield* node.auth(mails[0]!.url.split("/api/auth")[1]!)
+  const refused = yield* node.signIn("ada")
+  assert.equal(refused.status, 403)
+  yield* node.auth(mails[0]!.url.split("/api/auth")[1]!, undefined, refused.login)
   const { login } = yield* node.signIn("ada")
   yield* node.auth("/organization/create", { name: "Acme", slug: "acme" }, login)
   const { json } = yield* node.auth(

@@ -109,9 +109,9 @@ long(test)(
   "[AC27] [AC36] a plugin's code replaces the link, and is stored encrypted",
   function* () {
     const { auth, onNode, sent, signUp } = yield* withCodes()
-    yield* signUp("ada")
+    const { login } = yield* signUp("ada")
     assert.deepEqual(sent, ["the code"])
-    const verify = (otp: string) => auth("/email-otp/verify-email", { email, otp })
+    const verify = (otp: string) => auth("/email-otp/verify-email", { email, otp }, login)
     assert.equal((yield* verify("another")).status, 400)
     assert.match(yield* onNode(stored("auth-verification")), /"sealed\.[\w-]+:1"/)
     assert.equal((yield* verify("the code")).status, 200)

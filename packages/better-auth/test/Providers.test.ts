@@ -78,15 +78,17 @@ test("[AC49] a visitor who declines returns to the application", function* () {
   }
 })
 
-test("[AC50] each sign-in of an unverified user with a provider sends the link", function* () {
+test("[AC50] [AC53] each sign-in of an unverified user with a provider sends the link", function* () {
   const text = Schema.String
   const Addressed = User.make("Me", Schema.Struct({ id: text, sessionId: text, email: text }))
   const links: Array<string> = []
   const mail = ({ url }: BetterAuth.Mail) => void links.push(url.split("/api/auth")[1]!)
   const plugins = [company({ getUserInfo: async () => ({ ...profile, emailVerified: false }) })]
   const node = yield* start(BetterAuth.make(Addressed, { mail, plugins }))
-  yield* Effect.andThen(signIn(node), signIn(node))
+  const [first, second] = [yield* signIn(node), yield* signIn(node)]
   assert.lengthOf(links, 2)
-  yield* node.auth(links[1]!)
+  assert.match(first.login.cookie, /account_holder/)
+  assert.equal((yield* node.auth(links[1]!)).status, 403)
+  yield* node.auth(links[1]!, undefined, second.login)
   assert.equal(yield* node.who((yield* signIn(node)).login), profile.email)
 })

@@ -4,6 +4,7 @@ import { DistriNode } from "@distri/node"
 import { assert } from "@effect/vitest"
 import { apiKey } from "@better-auth/api-key"
 import { admin } from "better-auth/plugins/admin"
+import { emailOTP } from "better-auth/plugins/email-otp"
 import { magicLink } from "better-auth/plugins/magic-link"
 import { Cause, Effect, Schema } from "effect"
 import { vi } from "vitest"
@@ -27,8 +28,9 @@ const edit = (documents: Client["Service"]["documents"], set: Record<string, boo
 test("[AC50] a user that requires email logs in only with a verified address", function* () {
   const { links, mail } = mailbox()
   const node = yield* start(BetterAuth.make(Addressed, { emailAndPassword, mail }))
-  assert.equal(yield* node.who((yield* node.signUp("ada")).login), 401)
-  yield* node.auth(links.pop()!)
+  const browser = (yield* node.signUp("ada")).login
+  assert.equal(yield* node.who(browser), 401)
+  yield* node.auth(links.pop()!, undefined, browser)
   const { login } = yield* node.signIn("ada")
   assert.equal(yield* node.who(login), email)
 
@@ -36,9 +38,74 @@ test("[AC50] a user that requires email logs in only with a verified address", f
   yield* edit(node.documents, { emailVerified: false })
   const { json } = yield* node.send("/call/Who", "", login)
   assert.match(`${json.status} ${json.detail}`, /^403.*not verified; log in again/)
-  assert.equal((yield* node.signIn("ada")).status, 403)
-  yield* node.auth(links.pop()!)
+  const refused = yield* node.signIn("ada")
+  assert.equal(refused.status, 403)
+  yield* node.auth(links.pop()!, undefined, refused.login)
   assert.equal(yield* node.who(login), email)
+})
+
+const verifiedIn = ({ documents }: { readonly documents: Client["Service"]["documents"] }) =>
+  documents.count("auth-user", { emailVerified: true })
+
+test("[AC53] a link does not verify the account that somebody else has made with the address", function* () {
+  const { links, mail } = mailbox()
+  const node = yield* start(BetterAuth.make(Addressed, { emailAndPassword, mail }))
+  yield* node.signUp("ada")
+  const link = links.pop()!
+  const own = { name: "ada", email, password: "the owner's password" }
+  const browsers = [
+    {},
+    (yield* node.auth("/sign-up/email", own)).login,
+    (yield* node.auth("/sign-in/email", own)).login,
+    (yield* node.signUp("bob")).login
+  ]
+  assert.match(Object(browsers[1]).cookie, /account_holder/, "a taken address must look the same")
+  for (const browser of browsers)
+    assert.equal((yield* node.auth(link, undefined, browser)).json.code, "SIGN_IN_TO_VERIFY")
+  assert.equal((yield* node.auth(link, own)).status, 401)
+  assert.equal(yield* verifiedIn(node), 0)
+  assert.equal((yield* node.signIn("ada")).status, 403)
+})
+
+test("[AC53] on another device, a link asks for the password", function* () {
+  const { links, mail } = mailbox()
+  const node = yield* start(BetterAuth.make(Addressed, { emailAndPassword, mail }))
+  yield* node.signUp("ada")
+  const link = links.pop()!
+  assert.include((yield* node.auth(link, undefined, { accept: "text/html" })).json, "<form")
+  const form = { "content-type": "application/x-www-form-urlencoded" }
+  const { headers, login } = yield* node.auth(link, `${new URLSearchParams({ password })}`, form)
+  assert.equal(`/${headers.get("location")}`, link)
+  yield* node.auth(link, undefined, login)
+  assert.equal(yield* node.who((yield* node.signIn("ada")).login), email)
+})
+
+test("[AC53] a link does not give its address to another user's account", function* () {
+  const { links, mail } = mailbox()
+  const user = { changeEmail: { enabled: true } }
+  const node = yield* start(BetterAuth.make(Me, { emailAndPassword, mail, user }))
+  const { login } = yield* node.signUp("eve")
+  yield* edit(node.documents, { emailVerified: true })
+  yield* node.auth("/change-email", { newEmail: email }, login)
+  assert.equal((yield* node.auth(links[0]!)).status, 403)
+  assert.equal(yield* node.who(login), "eve@example.com")
+  yield* node.auth(links[0]!, undefined, login)
+  assert.equal(yield* node.who(login), email)
+})
+
+test("[AC53] a code verifies an address only for the holder of its account", function* () {
+  let otp = ""
+  const plugins = [emailOTP({ sendVerificationOTP: async (sent) => void (otp = sent.otp) })]
+  const node = yield* start(BetterAuth.make(Me, { emailAndPassword, plugins }))
+  const { login } = yield* node.signUp("ada")
+  for (const [browser, expected] of [
+    [{}, [403, 0]],
+    [login, [200, 1]]
+  ] as const) {
+    yield* node.auth("/email-otp/send-verification-otp", { email, type: "email-verification" })
+    const { status } = yield* node.auth("/email-otp/verify-email", { email, otp }, browser)
+    assert.deepEqual([status, yield* verifiedIn(node)], [...expected])
+  }
 })
 
 test("[AC50] an optional email is absent until the address is verified", function* () {

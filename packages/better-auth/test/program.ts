@@ -149,7 +149,12 @@ export const visitorOf = ({ fetch, url }: Gateway["Service"]) => {
         .getSetCookie()
         .map((line) => line.split(";")[0])
         .join("; ")
-      return { status, headers, json: text && JSON.parse(text), login: { cookie } }
+      return {
+        status,
+        headers,
+        json: text.startsWith("<") ? text : text && JSON.parse(text),
+        login: { cookie }
+      }
     })
   const auth = (path: string, body?: unknown, fields?: Fields) =>
     send(`/api/auth${path}`, body, fields)

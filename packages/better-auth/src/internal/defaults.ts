@@ -25,6 +25,7 @@ import type { Settings } from "./settings.ts"
 import { withInitTimeout } from "./slowPlugins.ts"
 import * as Store from "./store.ts"
 import * as Usable from "./usable.ts"
+import * as Verification from "./verification.ts"
 
 /** `isRoute`: whether better-auth has a route with exactly this path. */
 export const makeOptions = Effect.fnUntraced(function* (
@@ -86,6 +87,7 @@ export const makeOptions = Effect.fnUntraced(function* (
       ...(hasMail ? [senders] : []),
       Plugins.gatewayOrigins,
       Plugins.ownSession,
+      Verification.plugin,
       ...(requiresEmail ? [Plugins.verifyingProviders] : []),
       Plugins.keyLimitWarning(),
       Plugins.failedLists,

@@ -20,7 +20,7 @@ export const Credentials = Schema.Struct({ token: Schema.String, cookie: Schema.
 export const originsHeader = "distri-origins"
 
 const hashingPath =
-  /\/(?:sign-(?:in|up)\/(?:email|username|phone-number)|(?:reset|change|verify)-password)\/*$/
+  /\/(?:sign-(?:in|up)\/(?:email|username|phone-number)|(?:reset|change|verify)-password|verify-email)\/*$/
 
 /** Whether it is for one of the usual routes that hash a password. Any other takes turns only for the hash itself. */
 export const needsHash = ({ method, target }: AccountRequest): boolean =>

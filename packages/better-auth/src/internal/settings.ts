@@ -25,7 +25,8 @@ export const make = (user: User.Any, options: Options) => {
   const url = (!DISTRI_UNDER_DEV && options.baseURL) || BETTER_AUTH_URL
   // A script that imports only the collections needs no secret.
   const secrets = Result.try(() => Secrets.of(options, options.secret ?? defaultSecret()))
-  const decodeUser = decoderOf(user, models["user"]!)
+  const requiresEmail = isRequired(typesOf(user).get("email"))
+  const decodeUser = decoderOf(user, models["user"]!, requiresEmail)
   const encodeUser = Schema.encodeSync(Schema.toCodecJson(user.schema))
   return {
     user,
@@ -37,7 +38,7 @@ export const make = (user: User.Any, options: Options) => {
     passedOn: (json: string) => encodeUser(decodeUser(json)),
     userFields: [...typesOf(user).keys()],
     /** Then only a user with a verified address can call a service (AC50). */
-    requiresEmail: isRequired(typesOf(user).get("email")),
+    requiresEmail,
     isDev: Boolean(DISTRI_UNDER_DEV),
     isTest: NODE_ENV === "test",
     origin: url ? originOf(url) : undefined,
@@ -115,7 +116,7 @@ const isRequired = (type: SchemaAST.AST | undefined) =>
   type !== undefined && !SchemaAST.isOptional(type)
 
 /** Refuses a schema that some user would not fit. better-auth has `null` for what is missing. */
-const decoderOf = (user: User.Any, { fields }: Models.Model) => {
+const decoderOf = (user: User.Any, { fields }: Models.Model, requiresEmail: boolean) => {
   const types = typesOf(user)
   if (!types.has("sessionId"))
     throw new TypeError(
@@ -135,7 +136,6 @@ const decoderOf = (user: User.Any, { fields }: Models.Model) => {
   }
   const decode = Schema.decodeSync(Schema.toCodecJson(unshared(user.schema)))
   const isKept = (value: unknown, name: string) => value !== null || nullable.has(name)
-  const requiresEmail = isRequired(types.get("email"))
   return (json: string, options?: SchemaAST.ParseOptions) => {
     const given = { permissions: null, ...JSON.parse(json) }
     // Anybody can sign up with another person's address (AC50).
