@@ -35,6 +35,14 @@ export const builtInName = (annotated: Pick<AST, "annotations">): string => {
 export const isDateText = ({ annotations }: AST): boolean =>
   /decoded as a Date/.test(String(annotations?.["expected"]))
 
+/** Whether `ast` is the encoded side of `Schema.BigIntFromString` or a similar schema. */
+export const isNumberText = (ast: AST): boolean =>
+  [ast, ...(ast.checks ?? [])].some(({ annotations }) =>
+    /string .* a (finite )?(number|bigint|BigDecimal|Rational|ByteSize|Duration)$/.test(
+      String(annotations?.["expected"])
+    )
+  )
+
 /** What `SchemaBinary.fieldId` has set. */
 export const fieldIdOf = ({ context }: AST): unknown =>
   context?.annotations?.["~effect/encoding/SchemaBinary/fieldId"]

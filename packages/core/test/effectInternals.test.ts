@@ -85,6 +85,8 @@ it("a fiber shows its children, its frames and its resumptions", () => {
 it("the other internals that no probe covers are unchanged", () => {
   assert.isFunction(Reflect.get(SchemaBinary, "toCodecDirect"))
   assert.isTrue(Internals.isDateText(SchemaAST.toEncoded(Schema.DateFromString.ast)))
+  for (const { ast } of [Schema.BigIntFromString, Schema.FiniteFromString])
+    assert.isTrue(Internals.isNumberText(SchemaAST.toEncoded(ast)))
 
   class Signed extends RpcMiddleware.Service<Signed>()("Signed") {}
   const layer = RpcMiddleware.layerClient(Signed, ({ next, request }) => next(request))

@@ -7,6 +7,7 @@ import type { Fields } from "@distri/store/value/Value"
 import type { Any } from "../../database/collection/Collection.ts"
 import { fieldsIn } from "../../database/collection/internal/upgrades/differences.ts"
 import * as Verdict from "../../Verdict.ts"
+import { findTextOrder } from "../../database/collection/internal/textOrder.ts"
 import { mistakeFinder } from "./filterCheck.ts"
 
 export class Restriction {
@@ -57,6 +58,8 @@ export const restrictionOf = (collection: Any, who: string) => {
     const restriction = new Restriction(copy(value as Fields), who)
     const mistake = findMistake(value)
     if (mistake !== undefined) throw new TypeError(`${who} returned ${mistake}`)
+    const asText = findTextOrder(collection, { filter: value })
+    if (asText !== undefined) throw new TypeError(`${who} returned a range, but ${asText.issue}`)
     return restriction
   }
 }

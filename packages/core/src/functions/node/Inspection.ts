@@ -22,6 +22,7 @@ export {
   make as codecOf,
   upgradeFailed
 } from "../../database/collection/internal/documentCodec.ts"
+export { findTextOrder } from "../../database/collection/internal/textOrder.ts"
 export { Restriction }
 export type { Steps } from "../internal/definition.ts"
 export {

@@ -6,7 +6,7 @@
  */
 import type * as Collection from "@distri/core/database/collection/Collection"
 import type { Found } from "@distri/core/database/protocol/Documents"
-import { codecOf, type DocumentCodec } from "@distri/core/functions/node/Inspection"
+import { codecOf, type DocumentCodec, findTextOrder } from "@distri/core/functions/node/Inspection"
 import { operatorNames, type UpdateDocument } from "@distri/store/command/Command"
 import {
   BatchRefused,
@@ -62,7 +62,10 @@ export const of = memoize((definition: Collection.Any) => {
   const codec = codecOf(definition)
   const check = <E>(request: Request, toError: (mistake: Mistake) => E) => {
     const mistake = findMistake(request, types)
-    if (mistake === undefined) return Effect.void
+    if (mistake === undefined) {
+      const asText = findTextOrder(definition, request)
+      return asText === undefined ? Effect.void : Effect.fail(new FilterError(asText))
+    }
     const { issue, member, path } = mistake
     return Effect.fail(
       member === "filter" || member === "if" ? new FilterError({ path, issue }) : toError(mistake)

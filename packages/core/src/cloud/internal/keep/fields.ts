@@ -5,7 +5,7 @@ import type { Value } from "@distri/store/value/Value"
 import type { Any } from "../../../database/collection/Collection.ts"
 import { pathsOf, wrongBound } from "../../../database/collection/internal/keep.ts"
 import { schemaAt } from "../../../database/collection/internal/schemaFields.ts"
-import { numbersAsTextIn } from "../../../database/collection/internal/textOrder.ts"
+import { isNumberAsText } from "../../../database/collection/internal/textOrder.ts"
 import { declarationName } from "../../../rpc/codec/Shape.ts"
 
 /** Throws a `TypeError` for a bound that cannot work. */
@@ -21,7 +21,7 @@ export const checkBound = ({ collection, declaredBound, document, documentsMax }
       throw reject(
         `"${path}" must be a field that every document has, outside a list, and stored as a number, a date or a string. Give an optional field a default`
       )
-  if (numbersAsTextIn(document.ast, "").includes(by))
+  if (isNumberAsText(document.ast, by))
     throw reject(`"${by}" is stored as text, so "10" would be older than "9"; use Schema.Int`)
   if (newest >= (documentsMax ?? Infinity))
     throw reject(`documentsMax would refuse writes before it deletes; raise or remove documentsMax`)

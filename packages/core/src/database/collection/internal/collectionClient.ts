@@ -35,7 +35,7 @@ import { migrate } from "./migration.ts"
 import { refusingOutdated } from "./outdatedReads.ts"
 import { pinOf } from "./pin.ts"
 import * as ReplaceDocument from "./replaceDocument.ts"
-import { warnOfTextOrder } from "./textOrder.ts"
+import { refusingTextOrder } from "./textOrder.ts"
 import { markDefaults } from "./transaction/defaults.ts"
 import * as TypedOperations from "./typedOperations.ts"
 import * as TypedQueries from "./typedQueries.ts"
@@ -76,7 +76,7 @@ export const make = <S extends DocumentSchema, E>(
     return { ...page, found, undecodable }
   })
 
-  const client = warnOfTextOrder<Client>(definition, {
+  const client = refusingTextOrder<Client>(definition, {
     ...TypedQueries.make<S, E>(documents, collection, codec, reportUndecodable),
     ...writes,
     ...makeDefinitionChanges(given, definition),

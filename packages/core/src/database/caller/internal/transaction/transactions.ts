@@ -35,7 +35,7 @@ import { requireTargets } from "../../../collection/internal/checkedReferences.t
 import * as DocumentCodec from "../../../collection/internal/documentCodec.ts"
 import { findIssue } from "../../../collection/internal/outdatedReads.ts"
 import { suppliedBy } from "../../../collection/internal/upgrades/supplied.ts"
-import { warnOfTextOrder } from "../../../collection/internal/textOrder.ts"
+import { refusingTextOrder } from "../../../collection/internal/textOrder.ts"
 import { guardRead, guardWrite, Isolation, type Kind } from "../isolation.ts"
 import { pickDefined } from "../../../protocol/internal/pickDefined.ts"
 import { refuse } from "../../../protocol/internal/refusals.ts"
@@ -191,7 +191,7 @@ const begin = <E>(random: Random, preview: Attempts.Preview<E>) => {
 
   const tx: Transaction = guardExecute<Transaction>({
     collection: (collection) =>
-      warnOfTextOrder(
+      refusingTextOrder(
         collection as Any,
         typedCollection(collection as Any, tx, findStored, orAbort)
       ) as never,
