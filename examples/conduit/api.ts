@@ -98,8 +98,12 @@ const UserChanges = Schema.Struct({
   image: Schema.optionalKey(upTo(2000))
 }).check(Schema.isMinProperties(1, { message: "needs at least one field" }))
 
+/** RealWorld's front ends send whole users and articles, with fields that a route does not use. */
+const lenient = { unknownFields: "ignore" } as const
+
 export class Register extends Mutation.make("Register", {
   http: "POST /api/users",
+  ...lenient,
   user: Me.optional,
   payload: Schema.Struct({ user: NewUser }),
   success: Account.annotate({ httpApiStatus: 201 }),
@@ -108,6 +112,7 @@ export class Register extends Mutation.make("Register", {
 
 export class Login extends Mutation.make("Login", {
   http: "POST /api/users/login",
+  ...lenient,
   user: Me.optional,
   payload: Schema.Struct({ user: Schema.Struct({ email: filled(200), password: Password }) }),
   success: Account,
@@ -124,6 +129,7 @@ export class GetUser extends Query.make("GetUser", {
 
 export class UpdateUser extends Mutation.make("UpdateUser", {
   http: "PUT /api/user",
+  ...lenient,
   user: Session,
   payload: Schema.Struct({ user: UserChanges }),
   success: Account,
@@ -204,6 +210,7 @@ export class GetArticle extends Query.make("GetArticle", {
 
 export class CreateArticle extends Mutation.make("CreateArticle", {
   http: "POST /api/articles",
+  ...lenient,
   user: Me,
   payload: Schema.Struct({ article: NewArticle }),
   success: OneArticle.annotate({ httpApiStatus: 201 }),
@@ -212,6 +219,7 @@ export class CreateArticle extends Mutation.make("CreateArticle", {
 
 export class UpdateArticle extends Mutation.make("UpdateArticle", {
   http: "PUT /api/articles/:slug",
+  ...lenient,
   user: Me,
   payload: Schema.Struct({ slug: Schema.String, article: ArticleChanges }),
   success: OneArticle,

@@ -1,6 +1,7 @@
 /** Compares the services of two releases: whether the clients of each can call the nodes of the other (SC3). */
 import { Service } from "@distri/core"
 import { compare, type Difference } from "@distri/core/rpc/codec/Compatibility"
+import { refusesUnknownFields } from "@distri/core/rpc/codec/unknownFields"
 import * as Shape from "@distri/core/rpc/codec/Shape"
 import type { Release } from "./release.ts"
 
@@ -37,7 +38,7 @@ const missingService: Difference = {
 const compareService = (caller: Service.Any, node: Service.Any): ReadonlyArray<Difference> => {
   const [ours, theirs] = [Service.optionsOf(caller), Service.optionsOf(node)]
   return [
-    ...compare(Shape.of(caller), Shape.of(node)),
+    ...compare(Shape.of(caller), Shape.of(node), refusesUnknownFields(node)),
     ...compareKinds(ours, theirs),
     ...compareUsers(ours, theirs),
     ...compareUserNames(ours, theirs)

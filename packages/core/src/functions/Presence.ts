@@ -110,6 +110,8 @@ export const make = <
     error: RoomFull,
     stream: true,
     repeat: "read",
+    // A state is only shown, so an older node may drop a part of it.
+    unknownFields: "ignore",
     concurrency: 20_000
   })
   const toLayer = (guard: (room: unknown) => unknown) =>

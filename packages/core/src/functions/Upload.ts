@@ -73,6 +73,7 @@ const checkOptions = Checked.checker<{}>(
     http: true,
     limit: true,
     middleware: true,
+    unknownFields: true,
     callers: true,
     concurrency: true
   },

@@ -84,11 +84,16 @@ const trial = (name: string, part: (typeof parts)[number], ofCaller: Version, of
     }
     const path = errors[0]?.what.replace(` of ${name}`, "")
     const isAll = errors.length === values.length && !errors[0]!.started
-    const foreseen = compare(Shape.of(caller), Shape.of(node)).filter(
+    const foreseen = compare(Shape.of(caller), Shape.of(node), true).filter(
       ({ severity }) => severity !== "ignored"
     )
+    // A renamed field of a payload is both missing and unknown. A call reports the first.
+    const unknown =
+      part === "payload" && name.includes("renamed")
+        ? foreseen.find((it) => it.path !== path)
+        : undefined
     assert.deepStrictEqual(
-      foreseen.map(({ path, severity }) => [path, severity]),
+      foreseen.filter((it) => it !== unknown).map(({ path, severity }) => [path, severity]),
       path ? [[path, isAll ? "all" : "some"]] : []
     )
     return path === undefined ? "compatible" : `${isAll ? "always fails" : "may fail"}: \`${path}\``
@@ -97,7 +102,7 @@ const trial = (name: string, part: (typeof parts)[number], ofCaller: Version, of
 }
 
 it.effect.each(["old client, new node", "new client, old node"])(
-  "[SC1] [SC2] [SC3] calls and the schema comparison both match the table in docs/guides/changing-a-service.md: %s",
+  "[SC1] [SC2] [SC3] [SC5] calls and the schema comparison both match the table in docs/guides/changing-a-service.md: %s",
   (title) => {
     const rows = Object.entries(changes).map(([change, after]) => {
       const [caller, node] = title.startsWith("old") ? [before, after] : [after, before]
@@ -143,6 +148,31 @@ it.effect("[SC2] a value that one node does not know goes to a node that does", 
       for (let i = 0; i < 10; i++) assert.strictEqual(yield* call(New, "team"), "n3")
       const { message } = yield* fails("VersionMismatch", call(New, "team", { node }))
       assert.include(message, 'payload of Plan differs: we have "team", the other side has "free"')
+    },
+    { nodes: 3 }
+  )
+})
+
+it.effect("[SC5] a call with a new field goes to a node that declares it", () => {
+  const folder = Schema.String
+  const Old = Service.make("Empty", { payload: Schema.Struct({ folder }), success: Schema.String })
+  const New = Service.make("Empty", {
+    payload: Schema.Struct({ folder, dryRun: Schema.optional(Schema.Boolean) }),
+    success: Schema.String
+  })
+  return served(
+    (name) => {
+      const own = (name === "n3" ? New : Old) as typeof New
+      return [[own, own.toLayer(() => Effect.succeed(name))]]
+    },
+    function* ({ call, sendData }, [node]) {
+      const dry = { folder: "work", dryRun: true }
+      for (let i = 0; i < 10; i++) assert.strictEqual(yield* call(New, dry), "n3")
+      const { message } = yield* fails("VersionMismatch", call(New, dry, { node }))
+      assert.include(message, "payload.dryRun of Empty")
+      assert.strictEqual(yield* call(New, { ...dry, dryRun: undefined }, { node }), "n1")
+      const asJson = sendData(new TextEncoder().encode(JSON.stringify(dry)), "Empty", { node })
+      assert.include((yield* fails("InvalidPayload", asJson)).message, 'no field "dryRun"')
     },
     { nodes: 3 }
   )

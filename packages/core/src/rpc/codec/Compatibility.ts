@@ -31,12 +31,16 @@ export interface Difference {
   readonly severity: Severity
 }
 
-/** @category combinators */
-export const compare = (caller: Shape, node: Shape): ReadonlyArray<Difference> => {
+/** `isStrict`: the node refuses the unknown fields of a payload (`unknownFields.ts`). @category combinators */
+export const compare = (
+  caller: Shape,
+  node: Shape,
+  isStrict = false
+): ReadonlyArray<Difference> => {
   // `flow` says which of the input and output streams the service has.
   if (caller.flow !== node.flow)
     return [{ path: "the kind", caller: caller.flow, node: node.flow, severity: "all" }]
-  const [toNode, toCaller] = [new Comparison(caller, node), new Comparison(node, caller)]
+  const [toNode, toCaller] = [new Comparison(caller, node, isStrict), new Comparison(node, caller)]
   const sent = [...toNode.comparePart("payload"), ...toNode.comparePart("input")]
   // An incompatible error type affects only the calls that fail.
   const received = [
@@ -97,9 +101,11 @@ const prefixPaths = (step: string, mismatches: Mismatches) =>
 class Comparison {
   readonly #writer: Shape
   readonly #reader: Shape
+  readonly #isStrict: boolean
   readonly #cache = new Map<string, Mismatches>()
 
-  constructor(writer: Shape, reader: Shape) {
+  constructor(writer: Shape, reader: Shape, isStrict = false) {
+    this.#isStrict = isStrict
     this.#writer = writer
     this.#reader = reader
   }
@@ -159,7 +165,10 @@ class Comparison {
     readerType: Type,
     atThisPath: Record<"all" | "some", Mismatch>
   ): Mismatches {
-    if (readerType.kind === "void") return []
+    if (readerType.kind === "void")
+      return this.#isStrict && writerType.kind === "object"
+        ? this.#compareChildren(writerType, { kind: "object" })
+        : []
     if (readerType.kind === "unknown")
       return jsonKinds.includes(writerType.kind) ? [] : [atThisPath.some]
     if (writerType.kind === "unknown") return [atThisPath.some]
@@ -219,7 +228,7 @@ class Comparison {
   #compareField(
     writerField: Field | undefined,
     readerField: Field | undefined,
-    readerDropsUnknownFields: boolean
+    isInObject: boolean
   ): Mismatches {
     const fieldMismatch = (severity: Severity) =>
       mismatchAt(severity, {
@@ -229,7 +238,7 @@ class Comparison {
     if (writerField === undefined)
       return readerField?.isOptional === false ? [fieldMismatch("all")] : []
     if (readerField === undefined) {
-      if (readerDropsUnknownFields) return [fieldMismatch("ignored")]
+      if (isInObject && !this.#isStrict) return [fieldMismatch("ignored")]
       return [fieldMismatch(writerField.isOptional ? "some" : "all")]
     }
     const mismatches = this.#compareTypes(writerField.type, readerField.type)

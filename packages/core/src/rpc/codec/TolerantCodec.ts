@@ -20,6 +20,7 @@ import {
   schemaBinary,
   withValueChecks
 } from "./CompactCodec.ts"
+import type { RefusalOf } from "./JsonCodec.ts"
 import { hasRecord } from "./keyOrder.ts"
 import { unshared } from "./unshared.ts"
 import { type ValueMismatch, mismatchOf } from "./ValueMismatch.ts"
@@ -46,7 +47,8 @@ const Value: Schema.Codec<unknown> = Schema.Union([
 /** `part` is the first segment of the path in errors, such as `payload`. @category constructors */
 export const tolerant = (
   schema: Schema.Top,
-  part: string
+  part: string,
+  refusalOf?: RefusalOf<ValueMismatch>
 ): Codec<Schema.SchemaError | ValueMismatch> => {
   // Each struct is a record here. Its order matters only if the schema has parts that do not list their keys.
   const isOrdered = hasRecord(schema.ast) || profileOf(schema.ast).canBeDeep
@@ -62,7 +64,11 @@ export const tolerant = (
         (value): Effect.Effect<unknown, Schema.SchemaError | ValueMismatch> => {
           const excess = parsesNumbers ? excessOfEncoded(value) : undefined
           if (excess !== undefined) return Effect.fail(excessError(excess))
-          return Effect.mapError(fromValue(value), (error) => mismatchOf(part, error, value))
+          return Effect.matchEffect(fromValue(value), {
+            onFailure: (error) => Effect.fail(mismatchOf(part, error, value)),
+            onSuccess: (decoded) =>
+              refusalOf?.(valueSchema, value, decoded) ?? Effect.succeed(decoded)
+          })
         }
       )
   })

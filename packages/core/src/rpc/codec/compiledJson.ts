@@ -35,19 +35,22 @@ export const compiledJson = memoize((schema: Schema.Top): JsonText => {
   return Object.assign(shared, { encode, decode })
 })
 
+type Accepts = (json: unknown, value: unknown) => boolean
+
 /**
  * Reads the JSON of a plain value that has no date. `fields` replace those of the text. Undefined if the general decoder
- * has to.
+ * has to, which `accepts` may also decide.
  */
 export const plainReader = memoize(
-  (schema: Schema.Top): ((text: string, fields?: object) => unknown) => {
+  (schema: Schema.Top): ((text: string, fields?: object, accepts?: Accepts) => unknown) => {
     if (!isPlain(schema.ast) || hasAmbiguity(schema)) return () => undefined
     const copy = plainCopier(schema.ast, identity)
-    return (text, fields) => {
+    return (text, fields, accepts) => {
       if (fields && text === "{}") return copy(fields)
       try {
         const json: unknown = JSON.parse(text)
-        return copy(fields && Predicate.isObject(json) ? { ...json, ...fields } : json)
+        const value = copy(fields && Predicate.isObject(json) ? { ...json, ...fields } : json)
+        return value === undefined || accepts?.(json, value) === false ? undefined : value
       } catch {
         return undefined
       }

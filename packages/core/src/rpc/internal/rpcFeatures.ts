@@ -126,14 +126,13 @@ export const refuseUnsupported = (service: Any): void => {
     .map(([option]) => option)
   if (name !== undefined)
     throw new TypeError(
-      `${_tag} has Rpc.ParseOptions with ${name}, which Distri's codecs do not take; remove the annotation. They run every check, and drop unknown fields so that releases may differ`
+      `${_tag} has Rpc.ParseOptions with ${name}, which Distri's codecs do not take; remove the annotation. They run every check, and the option unknownFields decides on a payload's unknown fields`
     )
   supported.add(service)
 }
 
 const defaultParsing: Record<string, unknown> = {
   errors: "first",
-  onExcessProperty: "ignore",
   disableChecks: false,
   concurrency: 1
 }

@@ -22,6 +22,12 @@ import * as Fingerprint from "../codec/Fingerprint.ts"
 import * as JsonResult from "../codec/JsonResult.ts"
 import { plainJson } from "../codec/plainJson.ts"
 import * as Parts from "../codec/Parts.ts"
+import {
+  bytesDecoderOf,
+  refusesUnknownFields,
+  strictBytesDecoder,
+  strictTolerant
+} from "../codec/unknownFields.ts"
 import type { Request } from "../RequestContext.ts"
 import { Overloaded, type RpcError } from "../RpcError.ts"
 import * as Service from "../Service.ts"
@@ -172,7 +178,10 @@ const invalidPayload = ({ _tag: service }: Service.Any, issue: string) =>
   )
 
 const schemaCodec = (service: Service.Any, mode: BodyEncoding): BodyCodec => {
-  const { failure, input, output, payload, success } = codecsByMode[mode](service)
+  const { failure, input, output, payload, success } = {
+    ...codecsByMode[mode](service),
+    ...(mode === "tolerant" && refusesUnknownFields(service) && strictCodecs(service))
+  }
   /** `started`: whether the handler is already running when these bytes are decoded. */
   const withRpcErrors =
     <A>(decode: (bytes: Uint8Array) => Effect.Effect<A, DecodeError>, started: boolean) =>
@@ -191,6 +200,14 @@ const schemaCodec = (service: Service.Any, mode: BodyEncoding): BodyCodec => {
     failure: failure.encode,
     input: input && { decode: withRpcErrors(input.decode, true) },
     output
+  }
+}
+
+const strictCodecs = (service: Service.Any) => {
+  const { input, payload } = Parts.of(service)
+  return {
+    payload: strictTolerant(payload, "payload"),
+    input: input && unbatched(strictTolerant(input, "input"))
   }
 }
 
@@ -219,11 +236,19 @@ const bytesCodec = (service: Service.Any): BodyCodec => {
       Effect.mapErrorEager(decode(body, params), (issue) => invalidPayload(service, issue)),
     encode: (value: unknown) => Effect.mapError(encode(value), (issue) => new Error(issue))
   })
-  const serviceCodec = codecOf(Service.optionsOf(service).bytes)
+  const serviceCodec = codecOf({
+    ...Service.optionsOf(service).bytes,
+    decode: bytesDecoderOf(service)
+  })
   const hasStream = input !== undefined || output !== undefined
   // In a direction with a stream, `serviceCodec` converts the items. This codec then converts what is left:
   // the payload's other fields, or the `Void` result.
-  const remainderCodec = hasStream ? codecOf(JsonCodec.fromSchemas(payload, success)) : serviceCodec
+  const remainderCodec = hasStream
+    ? codecOf({
+        ...JsonCodec.fromSchemas(payload, success),
+        ...(input && refusesUnknownFields(service) && { decode: strictBytesDecoder(payload) })
+      })
+    : serviceCodec
   return {
     decode: input
       ? (_, [fields = "{}"]) => remainderCodec.decode(utf8(fields))

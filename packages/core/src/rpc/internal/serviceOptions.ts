@@ -38,6 +38,7 @@ export interface ServiceOptions {
   /** The route at which a gateway serves it. */
   readonly http?: HttpRoute.HttpRoute | undefined
   readonly limit?: Limits | undefined
+  readonly unknownFields?: "ignore" | undefined
   /** Set by `Query.make` and `Mutation.make`. */
   readonly kind?: "query" | "mutation" | undefined
 }
@@ -121,6 +122,7 @@ export const optionTable: Options.Table<MakeOptions> = {
     (Array.isArray(value) && value.every((each) => RpcMiddleware.TypeId in Object(each))) ||
     "a list of classes of RpcMiddleware.Service: [Audit]",
   http: Options.text,
+  unknownFields: Options.oneOf("ignore"),
   bytes: { decode: Options.callback, encode: Options.callback }
 }
 

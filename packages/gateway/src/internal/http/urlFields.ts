@@ -164,19 +164,21 @@ export interface Sources {
   readonly inPath: ReadonlyArray<string>
   /** Whether a third party chooses the names. */
   readonly isForeign: boolean
+  /** Whether every name must be that of a field (SC5). */
+  readonly isStrict?: boolean
 }
 
 /** Finding a similar name is slow, and only a courtesy. */
 const unknownNamesMax = 8
 
 /**
- * The query string wins over the form. A name that the payload lacks is dropped, as in a body, unless
+ * The query string wins over the form. A name that the payload lacks is dropped, unless `isStrict`, or
  * it looks like a misspelled field or like a part of one: ignoring a filter would give a wrong result.
  */
 export const fromParameters = (
   fields: Fields,
   blanks: Blanks,
-  { form, hasBody, inPath, isForeign, query }: Sources
+  { form, hasBody, inPath, isForeign, isStrict, query }: Sources
 ): Result.Result<Record<string, unknown>, Mistake> => {
   const given = new Map<string, ReadonlyArray<string>>()
   const isOpen = fields.has(anyName)
@@ -219,6 +221,8 @@ export const fromParameters = (
     const meant = isChecked && similarName(name, [...fields.keys()])
     if (meant && !given.has(meant) && !inPath.includes(meant))
       return Result.fail({ name, message: `is not a parameter; did you mean "${meant}"?` })
+    if (isStrict)
+      return Result.fail({ name, message: "is not a parameter; leave it out, or declare it" })
   }
   return Result.succeed(Object.fromEntries(values))
 }
