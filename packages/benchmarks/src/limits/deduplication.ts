@@ -4,7 +4,6 @@
  */
 import { ExecuteAll, OpenSession } from "@distri/core/database/node/DatabaseServices"
 import * as CommandCodec from "@distri/store/command/CommandCodec"
-import type { WriteOptions } from "@distri/core/database/protocol/Documents"
 import * as Limits from "@distri/store/command/Limits"
 import * as Effect from "effect/Effect"
 import {
@@ -28,14 +27,13 @@ const increment = {
 const longestKey = (n: number) => `${n}`.padStart(128, "k")
 
 export const keys: Scenario = (client) => {
-  const write = (n: number, options: WriteOptions = longTimeout) =>
-    client.documents.execute(increment, { ...options, idempotencyKey: longestKey(n) })
+  const write = (n: number) =>
+    client.documents.execute(increment, { ...longTimeout, idempotencyKey: longestKey(n) })
   return {
     "1,000,000 idempotency keys": Effect.andThen(
       makeOperations(client).create(),
       runTimes(1_000_000, 200, (n) => write(n))
-    ),
-    "one more is rejected": rejected("Overloaded", write(-1, { timeout: "3 seconds" }))
+    )
   }
 }
 

@@ -1,5 +1,6 @@
 /** Tests the expiry of documents, sessions and keys, and a full database. */
 import { assert, it } from "@effect/vitest"
+import type { Operation } from "@distri/store/command/Command"
 import * as CommandCodec from "@distri/store/command/CommandCodec"
 import { apply } from "@distri/store/apply/apply"
 import * as State from "@distri/store/state/State"
@@ -12,6 +13,7 @@ import * as TestClock from "effect/testing/TestClock"
 import { long } from "../../../harness/tags.ts"
 import { dueOperations } from "../../src/database/node/internal/expiry.ts"
 import type { ReplicatedLog } from "../../src/log/ReplicatedLog.ts"
+import { generatedMark } from "../../src/rpc/SlotKey.ts"
 import { follower, writer } from "./nodes.ts"
 
 const create = { _tag: "CreateCollection", collection: "a" } as const
@@ -120,6 +122,35 @@ it("[DB20] sessions expire after an idle hour, and keys after a day", () => {
   const [second] = dueAt(25 * hour)
   add(25 * hour, { language: 1, sender: { _tag: "System" }, operation: second! })
   assert.strictEqual(state.keys.size, 0)
+})
+
+it("[DB27] among many keys, only generated ones expire before a day has passed", () => {
+  const minute = 60_000
+  let state = State.empty
+  const add = (time: number, operation: Operation, key?: string) =>
+    (state = apply(state, {
+      index: LogIndex.make(state.index + 1),
+      time: LogTime.make(time),
+      command: {
+        language: 1,
+        sender: key ? { _tag: "Key", owner: "o", key, fingerprint: 1 } : { _tag: "System" },
+        operation
+      }
+    }).state)
+  for (const [at, key] of [`${generatedMark}1`, "payment", `${generatedMark}2`].entries())
+    add(at * minute, create, key)
+  const keysLeftAt = (nowMs: number) => {
+    // Only the size is large, so that the test need not store so many keys.
+    const crowded = { ...state, keys: { ...state.keys, size: 200_000 } }
+    const ago = (ms: number) => (ms > nowMs ? undefined : LogTime.make(nowMs - ms))
+    for (const operation of dueOperations(crowded, nowMs, ago)) add(nowMs, operation)
+    return state.keys.size
+  }
+  assert.deepStrictEqual(
+    [10, 11, 1440, 1441].map((minutes) => keysLeftAt(minutes * minute)),
+    [3, 2, 2, 1]
+  )
+  assert.strictEqual(keysLeftAt(1441 * minute), 0)
 })
 
 long(it.effect)("[DB27] a clock that is ahead does not expire sessions or keys early", () =>

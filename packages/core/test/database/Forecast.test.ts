@@ -1,4 +1,9 @@
 import { assert, it } from "@effect/vitest"
+import { Effect, Logger } from "effect"
+import * as TestClock from "effect/testing/TestClock"
+import * as State from "@distri/store/state/State"
+import { makeMonitor } from "../../src/database/node/internal/fullness.ts"
+import { limitsOf } from "../../src/database/node/internal/limits.ts"
 import * as Forecast from "../../src/database/node/pure/Forecast.ts"
 
 const [hour, day] = [60, 1440]
@@ -31,6 +36,9 @@ const forecastAfter = (minutes: number, sizesAt: Sizes, maxBytes = Infinity) => 
 
 const fast: Sizes = (minute) => ({ users: 10_000, results: 6000 * minute })
 const slow: Sizes = (minute) => ({ logs: 100 * minute })
+const keys =
+  (rate: number): Sizes =>
+  (minute) => ({ [Forecast.keysName]: rate * minute })
 
 it.each<[string, number, Sizes, string]>([
   ["too few samples", 2, fast, "none"],
@@ -65,6 +73,14 @@ it.each<[string, number, Sizes, string]>([
     (at) => ({ logs: 10 * at, results: 6000 * Math.max(0, at - day) }),
     "soon: results, maxDocuments in 2.6 h"
   ],
+  ["generated keys that level off", 6, keys(6000), "none"],
+  [
+    "keys that fill it within their day",
+    hour,
+    keys(6000),
+    "soon: (idempotency keys), maxDocuments in 1.8 h"
+  ],
+  ["keys of which a day's worth fits", 12 * hour, keys(300), "none"],
   [
     "a nightly job",
     4 * day + 12 * hour,
@@ -78,3 +94,18 @@ it.each<[string, number, Sizes, string]>([
 it("[FL6] the limit that is reached first decides", () => {
   assert.equal(forecastAfter(3, fast, 38_800_000), "soon: results, maxBytes in 1.0 h")
 })
+
+it.effect("[FL6] a node's forecast counts its idempotency keys", () =>
+  Effect.gen(function* () {
+    const spare = { bytes: Infinity }
+    const memory = { heapBytes: 1e9, spare: () => spare, collect: () => {} }
+    let state = State.empty
+    const { check, fullness } = yield* makeMonitor(() => state, limitsOf({ memory }, false), false)
+    for (let minute = 0; minute <= hour; minute++) {
+      state = { ...state, keysFootprint: minute * 1e6 }
+      yield* Effect.andThen(check, TestClock.adjust("1 minute"))
+    }
+    assert.deepInclude(fullness().forecast, { collection: Forecast.keysName, isSoon: true })
+    assert.include(fullness().cure, "Each key is kept for a day")
+  }).pipe(Effect.provide(Logger.layer([])))
+)

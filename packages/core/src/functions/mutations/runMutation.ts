@@ -37,6 +37,7 @@ import { keyOfRead } from "./hotKeys.ts"
 import * as Limits from "../internal/limits.ts"
 import { Mutations } from "./mutations.ts"
 import * as Outcomes from "./outcomes.ts"
+import { generatedMark } from "../../rpc/SlotKey.ts"
 import { replay } from "./retries.ts"
 import { runHandler } from "./runHandler.ts"
 import { Queries } from "../queries/runQuery.ts"
@@ -45,7 +46,7 @@ export const serve: Serve = ({ handler, service }, payload, { context }) => {
   const node = Context.getUnsafe(context, Mutations)
   const { policies } = Context.getUnsafe(context, Queries)
   const request = Context.get(context, CurrentRequest)
-  const { headers, idempotencyKey = node.newId(), sent } = request
+  const { headers, idempotencyKey = generatedMark + node.newId(), sent } = request
   const user = freshUser(service, context, policies)
   const keys = sent ? { idempotencyKey, sent } : { idempotencyKey }
   const handling = Effect.suspend(() => handler(call.payload()))

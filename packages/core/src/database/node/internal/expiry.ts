@@ -10,12 +10,14 @@ import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import { dueMs } from "@distri/store/apply/expiry"
 import type { Operation } from "@distri/store/command/Command"
+import { forgetMax } from "@distri/store/command/Limits"
 import type { State } from "@distri/store/state/State"
 import * as Tree from "@distri/store/tree/Tree"
 import { LogTime } from "@distri/store/value/LogIndex"
 import { leaderTask } from "../../../log/leaderTask.ts"
 import { ReplicatedLog } from "../../../log/ReplicatedLog.ts"
 import { monotonicMs } from "../../../monotonicMs.ts"
+import { generatedMark } from "../../../rpc/SlotKey.ts"
 import type { CascadeGate } from "./cascadeGate.ts"
 import { proposeAsLeader } from "./proposeAsLeader.ts"
 import type { Replica } from "./replica.ts"
@@ -25,8 +27,8 @@ const sessionIdleMs = 60 * 60_000
 /** How long the result for an idempotency key is kept. */
 const keyLifetimeMs = 24 * 60 * 60_000
 /**
- * The lifetime while there are more than `manyKeysThreshold` keys. It outlasts the retries of any call,
- * whose timeout is at most 10 minutes.
+ * The least lifetime of a generated key, while there are more than `manyKeysThreshold` keys. It outlasts the retries of
+ * any call, whose timeout is at most 10 minutes.
  */
 const shortKeyLifetimeMs = 11 * 60_000
 const manyKeysThreshold = 100_000
@@ -110,9 +112,13 @@ export const dueOperations = (
   const operations: Array<Operation> = []
   if (dueMs(state) <= nowMs) operations.push({ _tag: "ExpireDocuments" })
   const sessionsBefore = logTimeAgo(sessionIdleMs) ?? beforeAnyEntry
-  const keysBefore =
-    logTimeAgo(state.keys.size > manyKeysThreshold ? shortKeyLifetimeMs : keyLifetimeMs) ??
-    beforeAnyEntry
+  const early = state.keys.size > manyKeysThreshold ? logTimeAgo(shortKeyLifetimeMs) : undefined
+  const keysBefore = LogTime.make(
+    Math.max(
+      logTimeAgo(keyLifetimeMs) ?? beforeAnyEntry,
+      early === undefined ? beforeAnyEntry : Math.min(early, onlyGeneratedUntil(state))
+    )
+  )
   if (hasIdleSession(state, sessionsBefore) || oldestKeyTime(state) <= keysBefore)
     operations.push({ _tag: "ExpireSessions", sessionsBefore, keysBefore })
   return operations
@@ -125,6 +131,19 @@ const hasIdleSession = ({ sessions }: State, cutoff: LogTime) => {
   const scan = Tree.scan(sessions)
   while (scan.next()) if (scan.value.seen <= cutoff) return true
   return false
+}
+
+/** Keys expire in order, so the oldest key that a caller chose also holds back the generated keys after it. */
+const onlyGeneratedUntil = (state: State): number => {
+  const oldest = oldestKeyTime(state)
+  let count = 0
+  for (const [, name] of Tree.entries(state.keyOrder)) {
+    const { mutation, time } = Tree.get(state.keys, name)!
+    const isGenerated = (mutation?.seq ?? 0) > 0 || name.includes(generatedMark)
+    // One command deletes no more, so the search ends there.
+    if (!isGenerated || (++count > forgetMax && time > oldest)) return time - 1
+  }
+  return Infinity
 }
 
 const oldestKeyTime = ({ keyOrder, keys }: State): number => {

@@ -51,12 +51,18 @@ const fullnessOf = (
   const bounds = Tree.get(state.collections, boundsCollection)?.documents
   const isBounded = (name: string) => bounds !== undefined && Tree.get(bounds, name) !== undefined
   const forecast = usage.isFull ? undefined : Forecast.estimate(history, used, max, isBounded)
-  const cure = cureOf(forecast?.isSoon ? forecast.limit : limit, limits.capacity(), isExternal)
+  const isOfKeys = forecast?.isSoon === true && forecast.collection === Forecast.keysName
+  const cure = cureOf(
+    forecast?.isSoon ? forecast.limit : limit,
+    limits.capacity(),
+    isExternal,
+    isOfKeys
+  )
   const resultBytes = Footprint.ofResults(state)
   return { ...usage, limit, largest, resultBytes, cure, ...(forecast && { forecast }) }
 }
 
-const cureOf = (limit: Limit, { setBy }: Capacity, isExternal: boolean) => {
+const cureOf = (limit: Limit, { setBy }: Capacity, isExternal: boolean, isOfKeys: boolean) => {
   const other = setBy?.[limit]
   const raise =
     limit === "memory"
@@ -64,7 +70,10 @@ const cureOf = (limit: Limit, { setBy }: Capacity, isExternal: boolean) => {
       : `raise databaseLimits.${limit} on each node`
   const more = raise + (other ? ` (${other.node} has the least)` : "")
   const move = isExternal ? "" : ', or move to PostgreSQL with "distri engine move"'
-  return `Delete documents or bound their collection with the option keep, ${isExternal ? "or " : ""}${more}${move}`
+  const less = isOfKeys
+    ? "Each key is kept for a day, so call mutations without a key where no caller repeats them"
+    : "Delete documents or bound their collection with the option keep"
+  return `${less}, ${isExternal ? "or " : ""}${more}${move}`
 }
 
 const sizeOf = (collection: Collection) => {
@@ -93,7 +102,13 @@ export const makeMonitor = Effect.fnUntraced(function* (
   let [warnedLevel, history] = [0, Forecast.empty]
   const fullness = () => fullnessOf(current(), limits, isExternal, history)
   const sizes = () =>
-    new Map(Array.from(Tree.entries(current().collections), ([name, it]) => [name, amountsOf(it)]))
+    new Map(
+      Array.from(Tree.entries(current().collections), ([name, it]) => [name, amountsOf(it)])
+    ).set(Forecast.keysName, {
+      maxBytes: 0,
+      maxDocuments: 0,
+      memory: Footprint.ofResults(current())
+    })
 
   const sample = (nowMs: number) => {
     const before = history

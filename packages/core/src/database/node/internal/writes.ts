@@ -22,6 +22,7 @@ import * as Tree from "@distri/store/tree/Tree"
 import * as Work from "@distri/store/Work"
 import type { ReplicatedLog } from "../../../log/ReplicatedLog.ts"
 import { CurrentRequest, type Request } from "../../../rpc/RequestContext.ts"
+import { generatedMark } from "../../../rpc/SlotKey.ts"
 import type { WriteError } from "../../protocol/DatabaseError.ts"
 import type { WriteOptions, Documents } from "../../protocol/Documents.ts"
 import type { FunctionHost } from "../FunctionHost.ts"
@@ -92,7 +93,9 @@ export const make = Effect.fnUntraced(function* (
   const writeWithoutKey = (operation: UserOperation, timeout: Duration.Input) =>
     withTicket(timeout, (ticket, remaining) =>
       ticket === undefined
-        ? Effect.flatMap(random.ulid, (key) => write(operation, key, remaining, "local"))
+        ? Effect.flatMap(random.ulid, (key) =>
+            write(operation, generatedMark + key, remaining, "local")
+          )
         : write(operation, ticket, remaining, "local")
     )
   const executeFor =

@@ -51,6 +51,9 @@ export const record = (
 /** A bounded collection grows quickly until it has reached its bound, so only these series count it. */
 const boundedFromMs = 240 * minuteMs
 
+/** The name under which a sample has the memory of the idempotency keys. No collection can have it. */
+export const keysName = "(idempotency keys)"
+
 /** Undefined if the database does not grow, or has room for over a year. */
 export const estimate = (
   history: History,
@@ -58,16 +61,19 @@ export const estimate = (
   max: Amounts,
   isBounded: (collection: string) => boolean
 ): Forecast | undefined => {
-  const withoutBounded = ({ atMs, collections }: Sample) => ({
-    atMs,
-    collections: new Map(Array.from(collections).filter(([name]) => !isBounded(name)))
+  const all = history.flatMap((series, at) => {
+    if (series.length < samplesMin) return []
+    const counted = without(series, (name) => intervalsMs[at]! < boundedFromMs && isBounded(name))
+    const withoutKeys = without(counted, (name) => name === keysName)
+    return limitNames.flatMap((limit) => {
+      const room = max[limit] - used[limit]
+      // Keys stop adding up after a day, and generated ones after some minutes. Only days show a lasting trend.
+      const withKeys = extrapolate(counted, limit, room).filter(
+        ({ fullInMs }) => at > 0 && (fullInMs < dayMs || intervalsMs[at] === dayMs)
+      )
+      return withKeys.length > 0 ? withKeys : extrapolate(withoutKeys, limit, room)
+    })
   })
-  const all = history
-    .map((series, at) => (intervalsMs[at]! < boundedFromMs ? series.map(withoutBounded) : series))
-    .filter(({ length }) => length >= samplesMin)
-    .flatMap((series) =>
-      limitNames.flatMap((limit) => extrapolate(series, limit, max[limit] - used[limit]))
-    )
   // Without a warning to give, the longest series is the best evidence.
   const soon = all.filter(({ isSoon }) => isSoon)
   const longestMs = all.at(-1)?.observedMs
@@ -77,6 +83,12 @@ export const estimate = (
   const { observedMs: _, ...forecast } = first
   return forecast
 }
+
+const without = (series: ReadonlyArray<Sample>, isLeftOut: (name: string) => boolean) =>
+  series.map(({ atMs, collections }) => ({
+    atMs,
+    collections: new Map(Array.from(collections).filter(([name]) => !isLeftOut(name)))
+  }))
 
 const extrapolate = (series: ReadonlyArray<Sample>, limit: Limit, room: number) => {
   const totalOf = ({ collections }: Sample) =>
