@@ -4,8 +4,10 @@ import { DistriNode } from "@distri/node"
 import { assert } from "@effect/vitest"
 import { apiKey } from "@better-auth/api-key"
 import { admin } from "better-auth/plugins/admin"
+import { anonymous } from "better-auth/plugins/anonymous"
 import { emailOTP } from "better-auth/plugins/email-otp"
 import { magicLink } from "better-auth/plugins/magic-link"
+import { username } from "better-auth/plugins/username"
 import { Cause, Effect, Schema } from "effect"
 import { vi } from "vitest"
 import { BetterAuth } from "../src/index.ts"
@@ -78,6 +80,33 @@ test("[AC53] on another device, a link asks for the password", function* () {
   assert.equal(`/${headers.get("location")}`, link)
   yield* node.auth(link, undefined, login)
   assert.equal(yield* node.who((yield* node.signIn("ada")).login), email)
+})
+
+test("[AC53] a token, a sign-in by username and a repeated sign-up keep the holder", function* () {
+  const { links, mail } = mailbox()
+  const plugins = [username()]
+  const node = yield* start(BetterAuth.make(Addressed, { emailAndPassword, mail, plugins }))
+  const ada = { name: "ada", username: "ada", email, password }
+  const first = yield* node.auth("/sign-up/email", ada)
+  const verifiesWith = Effect.fnUntraced(function* (fields: Record<string, string>) {
+    yield* edit(node.documents, { emailVerified: false })
+    yield* node.auth(links[0]!, undefined, fields)
+    assert.equal(yield* verifiedIn(node), 1, Object.values(fields).join())
+  })
+  const byUsername = yield* node.auth("/sign-in/username", { username: "Ada", password })
+  yield* verifiesWith(byUsername.login)
+  yield* verifiesWith((yield* node.signUp("ada", first.login)).login)
+  yield* verifiesWith(bearer((yield* node.signIn("ada")).headers.get("set-auth-token")))
+})
+
+test("[AC53] the form limits guesses of the password", function* () {
+  const { links, mail } = mailbox()
+  const auth = BetterAuth.make(Addressed, { emailAndPassword, mail, rateLimit: { enabled: true } })
+  const node = yield* start(auth, {}, { trustProxy: 1 })
+  yield* node.signUp("ada")
+  const guess = node.auth(links[0]!, { password: "a guess" }, { "x-forwarded-for": "192.0.2.1" })
+  const statuses = (yield* Effect.replicateEffect(guess, 10)).map(({ status }) => status)
+  assert.deepEqual(statuses.slice(-2), [401, 429])
 })
 
 test("[AC53] a link does not give its address to another user's account", function* () {
@@ -245,15 +274,17 @@ test("[AC51] a sign-in with the old password fails if a new one is set meanwhile
   assert.equal((yield* node.signIn("ada")).status, 401)
 })
 
-test("[AC52] an ordinary verification keeps the logins of a user without a password", function* () {
+test("[AC52] [AC53] an ordinary verification keeps the logins of a user without a password", function* () {
   const { links, mail } = mailbox()
-  const plugins = [apiKey({ enableSessionForAPIKeys: true })]
+  const plugins = [apiKey({ enableSessionForAPIKeys: true }), anonymous()]
   const auth = BetterAuth.make(Me, { mail, plugins })
   const node = yield* start(auth)
-  const { id: userId } = yield* node.onNode(auth.addUser({ name: "ada" }))
-  yield* edit(node.documents, { emailVerified: false, email })
+  const { json, login } = yield* node.auth("/sign-in/anonymous", {})
+  const userId = json.user.id
+  yield* edit(node.documents, { email })
   const { key } = yield* node.onNode(auth.use(({ api }) => api.createApiKey({ body: { userId } })))
   yield* node.auth("/send-verification-email", { email })
-  yield* node.auth(links.pop()!)
-  assert.equal(yield* node.who(bearer(key)), email)
+  assert.equal((yield* node.auth(links[0]!)).status, 403)
+  yield* node.auth(links[0]!, undefined, login)
+  assert.deepEqual([yield* node.who(bearer(key)), yield* verifiedIn(node)], [email, 1])
 })

@@ -49,8 +49,12 @@ export const makeOptions = Effect.fnUntraced(function* (
     rateLimit: {
       enabled: !isDev && !isTest,
       customStorage: { consume: yield* makeLimiter(isRoute) },
-      // Each page asks for it, and a count is a write.
-      customRules: { "/get-session": false }
+      customRules: {
+        // Each page asks for it, and a count is a write.
+        "/get-session": false,
+        // It checks passwords. One verification takes three requests, and a sign-up has a limit of three.
+        "/verify-email": { window: 10, max: 9 }
+      }
     },
     advanced: {
       ipAddress: { ipAddressHeaders: [addressHeader] },

@@ -12,26 +12,33 @@ import {
   getSessionFromCtx
 } from "better-auth/api"
 import { verifyJWT } from "better-auth/crypto"
+import { unescape } from "node:querystring"
 import { isFromProvider, provenHash } from "./promises.ts"
+import { signedValue } from "./secrets.ts"
 
 const cookieOf = ({ context }: Request) =>
   context.createAuthCookie("account_holder", { maxAge: 24 * 3600 })
 
-/** It admits nobody, so an unverified user can have it before a session. */
+const heldBy = async (request: Request) =>
+  ((await request.getSignedCookie(cookieOf(request).name, request.context.secret)) || "").split(" ")
+
+/** The cookie admits nobody. It names the last few users, because a repeated sign-up only pretends to make one. */
 const rememberHolder = async (request: Request, userId: string) => {
   const { attributes, name } = cookieOf(request)
-  await request.setSignedCookie(name, userId, request.context.secret, attributes)
+  const userIds = [...new Set([userId, ...(await heldBy(request))])].slice(0, 8)
+  await request.setSignedCookie(name, userIds.join(" "), request.context.secret, attributes)
 }
 
-/** A user without a password or a provider was made by the program, and has no other holder. */
-const isHolder = async (request: Request, userId: string) => {
+/** A hook does not yet have the cookie that the plugin `bearer` makes of a token. */
+const sessionOf = (request: Request) => {
   const { internalAdapter, secret } = request.context
-  return (
-    (await request.getSignedCookie(cookieOf(request).name, secret)) === userId ||
-    (await getSessionFromCtx(request))?.user.id === userId ||
-    (await internalAdapter.findAccounts(userId)).length === 0
-  )
+  const bearer = request.headers?.get("authorization")?.replace(/^bearer +/i, "")
+  const token = bearer && signedValue([secret], unescape(bearer))
+  return token ? internalAdapter.findSession(token) : getSessionFromCtx(request)
 }
+
+const isHolder = async (request: Request, userId: string) =>
+  (await heldBy(request)).includes(userId) || (await sessionOf(request))?.user.id === userId
 
 /** The user whose address the link would verify or change. better-auth itself answers any other link. */
 const userOfLink = async ({ context: { internalAdapter, secret }, query }: Request) => {
@@ -79,7 +86,7 @@ const checkLink = createAuthMiddleware(async (request) => {
   throw refusal()
 })
 
-/** The page posts to the link itself. A guess needs that link, and whoever has it could reset the password. */
+/** The page posts to the link itself. */
 const verifyEmailWithPassword = createAuthEndpoint(
   "/verify-email",
   {
@@ -101,14 +108,22 @@ const verifyEmailWithPassword = createAuthEndpoint(
 )
 
 /** For a taken address, a sign-up only pretends, and the cookie names nobody. */
-const afterPassword = createAuthMiddleware(async (request) => {
-  const { body, context, path } = request
-  if (context.newSession) return
-  const user =
-    path === "/sign-up/email"
-      ? Object(context.returned).user
-      : provenHash() && (await context.internalAdapter.findUserByEmail(body.email))?.user
-  if (user) await rememberHolder(request, user.id)
+const afterSignUp = createAuthMiddleware(async (request) => {
+  const { user } = Object(request.context.returned)
+  if (user && !request.context.newSession) await rememberHolder(request, user.id)
+})
+
+/** For a right password that has got no session. */
+const afterSignIn = createAuthMiddleware(async (request) => {
+  const { adapter, internalAdapter, newSession } = request.context
+  if (newSession || provenHash() === undefined) return
+  const field = request.path.slice("/sign-in/".length)
+  const where = [{ field, value: String(request.body[field]).toLowerCase() }]
+  const user = await adapter.findOne<{ id: string }>({ model: "user", where })
+  // A program may normalize usernames in another way, and then this is another user.
+  const accounts = user ? await internalAdapter.findAccounts(user.id) : []
+  if (accounts.some(({ password }) => password === provenHash()))
+    await rememberHolder(request, user!.id)
 })
 
 const afterProvider = {
@@ -136,7 +151,11 @@ export const plugin: BetterAuthPlugin = {
       }
     ],
     after: [
-      { matcher: ({ path = "" }) => /^\/sign-(?:up|in)\/email$/.test(path), handler: afterPassword }
+      { matcher: ({ path }) => path === "/sign-up/email", handler: afterSignUp },
+      {
+        matcher: ({ path = "" }) => /^\/sign-in\/(?:email|username)$/.test(path),
+        handler: afterSignIn
+      }
     ]
   },
   init: () => ({
