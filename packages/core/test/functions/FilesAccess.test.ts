@@ -13,6 +13,7 @@ import {
   Database,
   db,
   Files,
+  Mutation,
   Query,
   Service,
   StoredFile,
@@ -24,7 +25,12 @@ import { StandIn } from "../../src/storage/Storage.ts"
 import { ada, Me, startNode, tagOf, test } from "./users.ts"
 
 const { String: Text, Struct } = Schema
-const document = Struct({ _id: Text, reader: Text, file: Schema.NullOr(StoredFile) })
+const document = Struct({
+  _id: Text,
+  reader: Text,
+  file: Schema.NullOr(StoredFile),
+  tag: Schema.optionalKey(Text)
+})
 class Shares extends Collection.make("shares", { document }) {}
 class Scans extends Collection.make("scans", { document, open: true }) {}
 
@@ -48,6 +54,8 @@ class Items extends Service.make("Items", {
 class ById extends Service.make("ById", { user: Me, payload: Text, success: Text }) {}
 const download = { user: Me, payload: Text, success: Schema.NullOr(StoredFile) }
 class MadeUp extends Query.make("MadeUp", download) {}
+class Tag extends Mutation.make("Tag", { user: Me, payload: Text }) {}
+class Keep extends Mutation.make("Keep", { user: Me, payload: StoredFile }) {}
 class Found extends Query.make("Found", download) {}
 
 const textOf = (file: StoredFile) =>
@@ -68,7 +76,15 @@ const startWith = Effect.gen(function* () {
     Nested.toLayer(() => Effect.succeed("secret")),
     Items.toLayer((files) => Stream.mkString(Stream.mapEffect(files, textOf))),
     ById.toLayer((fileId) => textOf(guess(fileId))),
-    MadeUp.toLayer((fileId) => Effect.succeed(guess(fileId))),
+    MadeUp.toLayer((name) => Effect.succeed(guess(name.replace(".txt", "")))),
+    Tag.toLayer(function* (text) {
+      const share = { _id: "b", reader: (yield* Me).id, file: null, tag: text.toLowerCase() }
+      yield* Effect.orDie(db(Shares).add(share))
+    }),
+    Keep.toLayer(function* (file) {
+      yield* db(Shares).get("b")
+      yield* Effect.orDie(db(Shares).update("b", { set: { file } }))
+    }),
     Found.toLayer(function* (fileId) {
       const all = yield* asSystem(db(Shares).find({}))
       return all.find(({ file }) => file?.fileId === fileId)?.file ?? null
@@ -76,7 +92,9 @@ const startWith = Effect.gen(function* () {
   )
   const Api = RpcGroup.make(Send, Read, ForGuests, Own, Relay, Echo, Nested, Items, ById).add(
     MadeUp,
-    Found
+    Found,
+    Tag,
+    Keep
   )
   const { context } = yield* startNode(Api, handlers, {
     collections: [Shares, Scans],
@@ -115,7 +133,7 @@ test("[FI15] a call names only a file that its caller has uploaded, or that a ru
     client.call(Nested, nested),
     client.upload(Items, Stream.make(file)),
     client.call(ById, file.fileId),
-    Effect.as(client.call(MadeUp, file.fileId), "secret")
+    Effect.as(client.call(MadeUp, `${file.fileId}.txt`), "secret")
   ]
   const gets = (as: typeof bob, expected: string) =>
     Effect.map(as(Effect.forEach(ways, (way) => tagOf(way))), (all) =>
@@ -141,6 +159,13 @@ test("[FI15] a query returns the file of a document that it has read, and a file
   yield* store(Shares, "eve")
   assert.deepEqual(yield* bob(client.call(Found, file.fileId)), file)
   assert.equal(yield* ada(tagOf(client.call(Read, { ...file, size: 1 }))), "ServiceFailed")
+})
+
+test("[FI4] [FI15] a document that only mentions a file gives nobody that file", function* () {
+  const { client, file } = yield* start
+  yield* bob(client.call(Tag, file.fileId.toUpperCase()))
+  const tries = [tagOf(client.call(Read, file)), tagOf(client.call(Keep, file))]
+  assert.deepEqual(yield* bob(Effect.all(tries)), ["NotAuthorized", "NotAuthorized"])
 })
 
 test("[FI16] a job or a route reads a file only if the user for whom it acts may have it", function* () {

@@ -13,10 +13,10 @@ import type { Database } from "../../database/node/Database.ts"
 import {
   type FileRecord,
   FileRecords,
+  filesHeldIn,
   type Hold,
   Holds,
-  isFileId,
-  referencesIn
+  isFileId
 } from "../../database/node/internal/fileRecords.ts"
 import { PeerIdentity } from "../../rpc/Access.ts"
 import { Acting, CurrentPlace, type Named, type Place } from "../../rpc/Actor.ts"
@@ -71,7 +71,7 @@ export const payloadCheck = (
     )
     return (payload: unknown) => {
       // A query may look a file up by its id. `checkResult` sees whether it has done so.
-      const fileIds = filesIn(payload, kind !== "query")
+      const fileIds = filesIn(payload, kind === "query" ? undefined : wholeId)
       return fileIds && Effect.forEach(fileIds, check, { discard: true })
     }
   }
@@ -82,14 +82,13 @@ export const payloadCheck = (
  * of that payload, unless the query has read a document with them. Undefined if the payload has no id.
  */
 export const checkResult = (service: Service.Any, payload: unknown) => {
-  const unread = hasFile(service.successSchema) ? filesIn(payload, true) : undefined
+  const unread = hasFile(service.successSchema) ? filesIn(payload, anyId) : undefined
   return (
     unread && {
-      onRead: (_: unknown, found: unknown) =>
-        referencesIn(found).forEach(({ fileId }) => unread.delete(fileId)),
+      onRead: (_: unknown, found: unknown) => filesHeldIn(found).forEach((id) => unread.delete(id)),
       check: (result: unknown) =>
         Effect.flatMap(Effect.serviceOption(PayloadCheck), (checkOf) => {
-          const madeUp = [...(filesIn(result, false) ?? [])].filter((id) => unread.has(id))
+          const madeUp = [...(filesIn(result) ?? [])].filter((id) => unread.has(id))
           const files = madeUp.map((fileId) => ({ fileId, size: 0 }))
           return Option.getOrUndefined(checkOf)?.(service)?.(files) ?? Effect.void
         })
@@ -134,7 +133,7 @@ const mayHave = Effect.fnUntraced(function* (
     const isRuled = gate.options.ruled.has(collection)
     if (!isRuled && !(place.isBackground && gate.isOpenToAll({ collection }))) return false
     const found = Option.getOrUndefined(yield* documents.get(collection, id))
-    if (!referencesIn(found?.document).some((each) => each.fileId === fileId)) return false
+    if (!filesHeldIn(found?.document).has(fileId)) return false
     return !isRuled || (yield* gate.visibleTo(actor, collection, place)).has(found!)
   })
   for (let last = `${fileId}/`; ;) {
@@ -156,20 +155,26 @@ const mayHave = Effect.fnUntraced(function* (
   }
 })
 
+const wholeId = /^distri-[0-9a-f-]{36}$/g
+const anyId = /distri-[0-9a-f-]{36}/gi
+
 /**
- * The ids of the values that `Files.read` would accept, whatever their schema, and with `isBareToo` all other ids of
- * files. Undefined if there are none.
+ * The ids of the values that `Files.read` would accept, whatever their schema, and what `inTexts` finds in strings.
+ * Undefined if there are none.
  */
-const filesIn = (payload: unknown, isBareToo: boolean): Set<string> | undefined => {
-  if (!isWalked(payload)) return isBareToo && isFileId(payload) ? new Set([payload]) : undefined
+const filesIn = (payload: unknown, inTexts?: RegExp): Set<string> | undefined => {
   let fileIds: Set<string> | undefined
-  const parts = new Set([payload])
+  const parts = new Set<object>()
+  const visit = (value: unknown) => {
+    if (isWalked(value)) parts.add(value)
+    else if (inTexts && typeof value === "string")
+      for (const id of value.match(inTexts) ?? []) (fileIds ??= new Set()).add(id.toLowerCase())
+  }
+  visit(payload)
   for (const part of parts) {
     const { fileId, size } = part as { readonly fileId?: unknown; readonly size?: unknown }
     if (size !== undefined && isFileId(fileId)) (fileIds ??= new Set()).add(fileId)
-    for (const child of childrenOf(part))
-      if (isWalked(child)) parts.add(child)
-      else if (isBareToo && isFileId(child)) (fileIds ??= new Set()).add(child)
+    for (const child of childrenOf(part)) visit(child)
   }
   return fileIds
 }

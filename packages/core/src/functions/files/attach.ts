@@ -11,6 +11,7 @@ import { isObject } from "@distri/store/value/Compare"
 import type { Change } from "@distri/store/watch/Change"
 import {
   type FileRecord,
+  filesHeldIn,
   hold,
   KeepFreeMs,
   referencesIn,
@@ -74,7 +75,7 @@ export const attach = Effect.fnUntraced(function* (draft: Draft, steps: Steps) {
         return yield* Effect.fail(unknown())
       }
       const writes = hold(file, collection, id)
-      const claims = isSent ? claim(record, before?.document) : []
+      const claims = isSent ? claim(record, before?.document, file.size === undefined) : []
       if (claims === undefined) return yield* Effect.fail(foreign())
       writes.push(...claims)
       yield* Effect.mapError(Effect.forEach(writes, steps.apply), unknown)
@@ -113,12 +114,16 @@ export const idsInPayloads = (value: unknown, found = new Set<string>()): Set<st
 /** The result returns the writes by which the sender may use a file, or undefined if it is another user's. */
 const makeClaim = ({ seen, sent }: Steps) => {
   let read: Set<string> | undefined
-  return ({ _id: fileId, freeAt, owner }: FileRecord, holder: unknown) => {
+  let mentioned: Set<string> | undefined
+  return ({ _id: fileId, freeAt, owner }: FileRecord, holder: unknown, isMention = false) => {
     // A guest has the empty id.
     const sender = sent?.user.id ?? ""
     if (sender === owner) return []
     if (owner === undefined && freeAt) return [updateRecord(fileId, { set: { owner: sender } })]
-    return (read ??= idsIn(seen)).has(fileId) || idsIn(holder).has(fileId) ? [] : undefined
+    const isKnown = isMention
+      ? (mentioned ??= idsIn(seen)).has(fileId) || idsIn(holder).has(fileId)
+      : (read ??= filesHeldIn(seen)).has(fileId) || filesHeldIn(holder).has(fileId)
+    return isKnown ? [] : undefined
   }
 }
 

@@ -112,6 +112,10 @@ export const referencesIn = (value: unknown, found: Array<Reference> = []): Arra
   return found
 }
 
+/** The ids of the whole files in `value`. A mere id proves no right: a handler may have made it of a caller's text. */
+export const filesHeldIn = (value: unknown): Set<string> =>
+  new Set(referencesIn(value).flatMap(({ fileId, size }) => (size === undefined ? [] : fileId)))
+
 const storing = operatorsWith("storesOperand")
 
 /** The references that an operation may put into a document of the application. */
