@@ -4,7 +4,7 @@
  *   pnpm check conduit path/to/Conduit.postman_collection.json
  *
  * The suite is in the folder `api` of github.com/gothinkster/realworld. `npx` fetches newman.
- * With the URL of an empty database in CONDUIT_POSTGRES, the nodes keep their documents there.
+ * With the URL of an empty database in DISTRI_DEV_ENGINE, the nodes keep their documents there.
  */
 import assert from "node:assert/strict"
 import { readFileSync } from "node:fs"

@@ -14,5 +14,6 @@ export const layer = <E = never>(
     listen,
     seeds,
     engine,
+    data: engine ? undefined : ":memory:",
     collections: [Users, Orders, Totals, Progress]
   }).pipe(Layer.provide(signUp), Layer.provide(DistriNode.layer))

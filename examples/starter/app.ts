@@ -12,5 +12,7 @@ export const app = App.make({
   handlers: [Handlers],
   accounts: auth,
   page: "page",
-  node: { backup: { cron: "0 3 * * *", zone: "UTC", keep: 7, continuous: true } }
+  node: {
+    backup: { cron: "0 3 * * *", zone: "UTC", keep: 7, continuous: !process.env["DISTRI_ENGINE"] }
+  }
 })

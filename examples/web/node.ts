@@ -7,7 +7,12 @@ import { Notes, Shout } from "./api.ts"
 
 const [listen = "127.0.0.1:7400", ...seeds] = process.argv.slice(2)
 
-const Node = CloudNode.layer(RpcGroup.make(Shout), { listen, seeds, collections: [Notes] }).pipe(
+const Node = CloudNode.layer(RpcGroup.make(Shout), {
+  listen,
+  seeds,
+  data: ":memory:",
+  collections: [Notes]
+}).pipe(
   Layer.provide(
     Shout.toLayer(({ text }) => Effect.succeed({ text: text.toUpperCase(), node: listen }))
   ),

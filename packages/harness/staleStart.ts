@@ -1,10 +1,12 @@
-/** For the tests of a node that is behind its own backup (CB24). */
+/** For the tests of a node that is behind its own backup (CB24, DP2). */
 import { assert } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Schedule from "effect/Schedule"
 import type * as Scope from "effect/Scope"
+import * as Stream from "effect/Stream"
 import { type CloudNodeOptions, Storage, StorageStats } from "../core/src/index.ts"
+import { Deployment } from "../core/src/cloud/Deployment.ts"
 import { MemoryBucket } from "../core/src/storage/MemoryBucket.ts"
 import { Base, startClient, startNode } from "./cloud.ts"
 import { Tasks } from "./damage.ts"
@@ -18,16 +20,19 @@ export const refusal = <E, R>(started: Effect.Effect<unknown, E, R>) =>
 
 export const choiceIn = (message: string) => ({ abandon: /DISTRI_ABANDON=(\S+)/.exec(message)![1] })
 
-const backup = { cron: "0 3 29 2 *", zone: "UTC", continuous: true }
+const schedule = { cron: "0 3 29 2 *", zone: "UTC" }
 
 interface Server {
   readonly engine: NonNullable<CloudNodeOptions["engine"]>
+  readonly continuous?: boolean
   readonly restart: Effect.Effect<unknown>
   /** Saves the server's data, and returns the effect that puts it back. */
   readonly save: Effect.Effect<Effect.Effect<unknown>, never, Scope.Scope>
 }
 
-export const checkRewoundEngine = Effect.fnUntraced(function* ({ engine, restart, save }: Server) {
+export const checkRewoundEngine = Effect.fnUntraced(function* (server: Server) {
+  const { continuous = false, engine, restart, save } = server
+  const backup = { ...schedule, continuous }
   const bucket = new MemoryBucket()
   const storage = Layer.succeed(Storage, bucket.storage)
   /** Runs a node until it has passed the check, and has a backup. */
@@ -60,4 +65,29 @@ export const checkRewoundEngine = Effect.fnUntraced(function* ({ engine, restart
   assert.deepStrictEqual(choiceIn(yield* refusal(run())), choiceIn(message))
   assert.deepStrictEqual([...bucket.objects], before)
   yield* Effect.andThen(run(choiceIn(message)), run())
+})
+
+/** `engine` has no database yet. */
+export const checkEmptyEngine = Effect.fnUntraced(function* (engine: Server["engine"]) {
+  const [used, unused] = [new MemoryBucket(), new MemoryBucket()]
+  yield* used.storage.put("backups/old.backup", Stream.empty)
+  const start = ({ storage }: MemoryBucket) =>
+    startNode(1, [], {
+      engine,
+      storage: Layer.succeed(Storage, storage),
+      backup: schedule,
+      drainTimeout: 0
+    }).pipe(
+      Effect.as("it has started"),
+      Effect.scoped,
+      Effect.provide(Base),
+      Effect.provideService(Deployment, { allowsMemory: false }),
+      Effect.catchDefect((defect) => Effect.succeed(String(defect)))
+    )
+  // A refused start leaves nothing that the next could take for a database.
+  for (let restart = 0; restart < 2; restart++)
+    assert.match(yield* start(used), /not start an empty cloud.*engine copy --from STORAGE/)
+  assert.strictEqual(yield* start(unused), "it has started")
+  yield* unused.storage.put("backups/new.backup", Stream.empty)
+  assert.strictEqual(yield* start(unused), "it has started")
 })

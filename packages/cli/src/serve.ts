@@ -9,7 +9,6 @@ import { Address, Client, CloudNode } from "@distri/core"
 import * as Options from "@distri/core/Options"
 import { OnStart, type StartProgress } from "@distri/core/StartProgress"
 import { guardLoggers } from "@distri/core/cloud/internal/failures/output"
-import { expectsData } from "@distri/core/cloud/Production"
 import { Gateway } from "@distri/gateway"
 import { standIn, TrustProxy, trustRule, withOptionsOf } from "@distri/gateway/Http"
 import { sites } from "@distri/gateway/internal/site"
@@ -86,8 +85,7 @@ const run = Effect.fnUntraced(function* (options: ServeOptions, onReady: OnReady
       Effect.scoped,
       Effect.provide(Client.layer({ seeds }))
     )
-  const settings = { [expectsData]: true, ...(yield* Effect.promise(DistriNode.settings)) }
-  const node = options.node(settings)
+  const node = options.node(yield* Effect.promise(DistriNode.settings))
   const halted = CloudNode.use((running) => running.halted)
   const dashboard = isApp(options) ? startDashboard(seeds) : Effect.void
   const whileNodeRuns = <E, R>(beside: Effect.Effect<void, E, R>) =>

@@ -1,7 +1,7 @@
 /** The commands with which an operator restores a single node, and shrinks a cloud. */
 import { assert, it } from "@effect/vitest"
 import type { Stats } from "@distri/core"
-import { expectsData } from "@distri/core/cloud/Production"
+import { Deployment } from "@distri/core/cloud/Deployment"
 import * as FolderStorage from "@distri/node/FolderStorage"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
@@ -66,13 +66,13 @@ long(it.live)("[DP2] a folder in which a node has refused to start can be restor
     yield* lost.succeed(`db add notes {"_id":"n1"}`)
     yield* lost.succeed(`backup ${file}`)
 
-    const backup = { cron: "0 3 * * *", zone: "UTC", continuous: true }
-    const options = { [expectsData]: true, data, backup, storage: FolderStorage.layer(storage) }
+    const backup = { cron: "0 3 * * *", zone: "UTC" }
+    const options = { data, backup, storage: FolderStorage.layer(storage) }
     const refusal = yield* Effect.flip(Effect.sandbox(Effect.scoped(startNode(options))))
     assert.include(String(refusal), "does not start an empty cloud")
     yield* commands().succeed(`restore ${file} --data ${data}`)
     assert.include(yield* (yield* startNode(options)).text("db get notes n1"), "n1")
-  })
+  }).pipe(Effect.provideService(Deployment, { allowsMemory: true }))
 )
 
 /** On a busy machine, the cloud may be without a leader for a moment. */

@@ -63,7 +63,9 @@ const Program = Layer.mergeAll(
 const startNode = (listen: string, seeds: ReadonlyArray<string>, keepSeconds: number) =>
   Layer.fresh(Program).pipe(
     Layer.provideMerge(ClusterDistri.layer({ bytesMax, keepFinished: keepSeconds * 1000 })),
-    Layer.provide(CloudNode.layer(RpcGroup.make(), { listen, seeds, collections: [Ledger] })),
+    Layer.provide(
+      CloudNode.layer(RpcGroup.make(), { listen, seeds, data: ":memory:", collections: [Ledger] })
+    ),
     Layer.build
   )
 

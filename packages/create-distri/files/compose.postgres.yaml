@@ -15,7 +15,8 @@ services:
     environment:
       DISTRI_SELF: app:7400
       DISTRI_KEY: /run/secrets/cloud.key
-      DISTRI_ENGINE: postgres://distri:${POSTGRES_PASSWORD:?see DEPLOYING.md}@postgres/distri?sslmode=disable
+      # The server below, unless .env names another.
+      DISTRI_ENGINE: ${DISTRI_ENGINE:-postgres://distri:${POSTGRES_PASSWORD:?see DEPLOYING.md}@postgres/distri?sslmode=disable}
       # These are the container's interfaces. "ports" publishes the dashboard only on 127.0.0.1.
       DISTRI_DASHBOARD: ${DISTRI_DASHBOARD:-0.0.0.0:7300}
       # A reverse proxy on this machine connects from Docker's network.

@@ -41,7 +41,8 @@ const make = Effect.fnUntraced(function* (options: JetStreamOptions) {
   const connection = yield* Connection.open(settings, `distri ${self.node}`)
   const streams = yield* Streams.open(
     connection,
-    Streams.newIdentity(yield* random.ulid, self.cluster)
+    Streams.newIdentity(yield* random.ulid, self.cluster),
+    self.beforeEmptyStart
   ).pipe(Connection.retryAtStart(settings))
   if (streams.cluster !== self.cluster)
     return yield* failWithIssue(

@@ -10,7 +10,7 @@ import { address, Base, startClient, startNode } from "../../harness/cloud.ts"
 import { damages, Tasks, victim } from "../../harness/damage.ts"
 import { startRestorable } from "../../harness/nats/NatsCluster.ts"
 import { withServer } from "../../harness/nats/withServer.ts"
-import { checkRewoundEngine } from "../../harness/staleStart.ts"
+import { checkEmptyEngine, checkRewoundEngine } from "../../harness/staleStart.ts"
 import { long } from "../../harness/tags.ts"
 import { JetStreamLog, type JetStreamOptions } from "../src/index.ts"
 import { until } from "./support.ts"
@@ -33,11 +33,16 @@ long(withServer)(
     const { address: servers, restart, rollBack, save } = yield* startRestorable
     yield* checkRewoundEngine({
       ...on({ ...options, servers }),
+      continuous: true,
       restart,
       save: Effect.as(save, rollBack)
     })
   }
 )
+
+long(withServer)("[DP2] no stream is created beside the backups of a cloud", function* (options) {
+  yield* checkEmptyEngine(on(options).engine)
+})
 
 long(withServer)(
   "[JS4] nodes need no seeds, compact a full stream, and may all stop",

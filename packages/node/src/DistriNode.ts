@@ -79,8 +79,8 @@ const loadTlsAndCloudKeys = (pathOrContents: string, sourceForErrors: string) =>
  *   node finds its entry by host name or IP address. Default: `DISTRI_SELF` or `127.0.0.1:7400`, alone.
  * - `DISTRI_SELF`: this node's advertised address. Set it if the node cannot find itself in the list.
  * - `DISTRI_NAME`: the node's name. Default: its address. If the node has moved, set it to the old address.
- * - `DISTRI_DATA`: the folder for its data, or `:memory:`. Default: memory, but in production a node then warns,
- *   or does not start if it has continuous backup.
+ * - `DISTRI_DATA`: the folder for its data, or `:memory:`. Without it or an engine, a node with collections,
+ *   workers, files or backups does not start, unless `NODE_ENV` is `test`.
  * - `DISTRI_ENGINE`: a PostgreSQL URL, which selects that engine instead of a data folder. Needs `@effect/sql-pg`.
  *   The password may be in `PGPASSWORD`.
  * - `DISTRI_RESTORE`: the backup that a new cloud starts from. Default: none.

@@ -1,5 +1,6 @@
 import { assert, it } from "@effect/vitest"
-import { expectsData } from "@distri/core/cloud/Production"
+import { Deployment } from "@distri/core/cloud/Deployment"
+import { place } from "@distri/core/cloud/Production"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Logger from "effect/Logger"
@@ -9,6 +10,7 @@ import { newFolder } from "../../harness/newFolder.ts"
 import { Environment, LocalMachine } from "../src/internal/machine.ts"
 import { optionsIssue } from "../../core/src/cloud/internal/validation.ts"
 import * as DistriNode from "../src/DistriNode.ts"
+import { PlatformWithoutTransport } from "../src/internal/platform.ts"
 import * as Settings from "../src/internal/settings.ts"
 import { knowing } from "./names.ts"
 
@@ -83,18 +85,26 @@ it.effect("[PG107] in a bundle, DISTRI_ENGINE uses the engine that the bundler h
   }).pipe(Effect.ensuring(Effect.sync(vi.unstubAllGlobals)))
 )
 
-const issueWith = (more: Record<string, string>) =>
-  Effect.map(on({ DISTRI_DATA: "data", ...more })(Settings.readForNode), (settings) =>
-    optionsIssue({ ...settings, engine: Layer.empty })
-  )
+it.effect("[PG36] under `distri dev`, a node uses no engine but that of DISTRI_DEV_ENGINE", () =>
+  Effect.gen(function* () {
+    vi.stubGlobal("PostgresEngine", { layer: () => Layer.empty })
+    const own = Layer.effectDiscard(Effect.void) as never
+    const placeOf = (variables: Record<string, string>, options = {}) =>
+      on({ DISTRI_UNDER_DEV: "1", DISTRI_DATA: "dev", ...variables })(Settings.readForNode).pipe(
+        Effect.map((settings) => place({ ...settings, ...options })),
+        Effect.tap((placed) => Effect.sync(() => assert.isUndefined(optionsIssue(placed)))),
+        Effect.map(({ data, engine }) => [data, engine === own ? "own" : engine && "dev"]),
+        Effect.provide(Logger.layer([]))
+      )
+    const url = "postgres://shop@db/shop"
+    assert.deepEqual(yield* placeOf({ DISTRI_ENGINE: url }), ["dev", undefined])
+    assert.deepEqual(yield* placeOf({}, { engine: own, data: undefined }), ["dev", undefined])
+    const chosen = yield* placeOf({ DISTRI_DEV_ENGINE: url }, { engine: own })
+    assert.deepEqual(chosen, [undefined, "dev"])
 
-it.effect(
-  "[PG36] a node with an engine declines the folder of `distri dev`, and refuses any other",
-  () =>
-    Effect.gen(function* () {
-      assert.isUndefined(yield* issueWith({ DISTRI_UNDER_DEV: "1" }))
-      assert.include(yield* issueWith({}), "leave it out (or unset DISTRI_DATA)")
-    })
+    const settings = yield* on({ DISTRI_DATA: "data" })(Settings.readForNode)
+    assert.include(optionsIssue({ ...settings, engine: own }), "(or unset DISTRI_DATA)")
+  }).pipe(Effect.ensuring(Effect.sync(() => vi.unstubAllGlobals())))
 )
 
 it.effect("a node that has another address now keeps its name", () =>
@@ -243,16 +253,18 @@ it.effect("[DP4] DISTRI_SELF without DISTRI_NODES is a cloud of one, for its cli
   })
 )
 
-it.effect("[DP1] production expects a data folder, unless it is :memory:", () =>
+it.effect("[DP1] only :memory: and a test runner make the data disposable", () =>
   Effect.gen(function* () {
-    for (const [more, expected] of [
-      [{}, true],
-      [{ DISTRI_DATA: ":memory:" }, false],
-      [{ DISTRI_UNDER_DEV: "1" }, false]
+    for (const [variables, allowsMemory] of [
+      [{}, false],
+      [{ NODE_ENV: "development", DISTRI_DATA: "data" }, false],
+      [{ NODE_ENV: "production", DISTRI_DATA: ":memory:" }, true],
+      [{ NODE_ENV: "test" }, true]
     ] as const) {
-      const settings = yield* on({ NODE_ENV: "production", ...more })(Settings.readForNode)
-      assert.deepStrictEqual([settings.data, Object(settings)[expectsData]], [undefined, expected])
+      const deployment = yield* on(variables)(Effect.provide(Deployment, PlatformWithoutTransport))
+      assert.deepStrictEqual(deployment, { allowsMemory })
     }
+    assert.isUndefined((yield* on({ DISTRI_DATA: ":memory:" })(Settings.readForNode)).data)
   })
 )
 

@@ -20,7 +20,9 @@ export type Place = Pick<
 export type Places = Effect.Effect<ReadonlyArray<Place>>
 
 export const alone = (place: Partial<Place>): Places =>
-  Effect.succeed([{ name: "a", listen: "127.0.0.1:0", ...place }])
+  Effect.succeed([
+    { name: "a", listen: "127.0.0.1:0", data: place.engine ? undefined : ":memory:", ...place }
+  ])
 
 /** Nodes whose data folders are in `folder`, and have their names. */
 export const inFolders = (

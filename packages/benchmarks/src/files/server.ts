@@ -21,7 +21,7 @@ const Put = Upload.make("Put", { http: "POST /file", bytesMax: 2e9 })
 const Get = Query.make("Get", { http: "GET /file", payload: StoredFile, success: StoredFile })
 const [services, listen] = [RpcGroup.make(Put, Get), "127.0.0.1:0"]
 const storage = S3.layer({ bucket: "test", endpoint, credentials })
-const node = Layer.provide(CloudNode.layer(services, { listen, storage }), [
+const node = Layer.provide(CloudNode.layer(services, { listen, data: ":memory:", storage }), [
   Put.toLayer(() => Effect.succeed(true)),
   Get.toLayer(Effect.succeed)
 ])

@@ -12,7 +12,7 @@ export const { values: options } = parseArgs({
   options: {
     listen: { type: "string", default: "127.0.0.1:0" },
     seeds: { type: "string", multiple: true, default: [] },
-    data: { type: "string" }
+    data: { type: "string", default: ":memory:" }
   }
 })
 
@@ -36,7 +36,11 @@ export const runNode = <Rpcs extends Rpc.Any>(
   > = {}
 ) => {
   const node = Layer.provide(
-    CloudNode.layer(group, { ...options, ...moreOptions }),
+    CloudNode.layer(group, {
+      ...options,
+      ...(moreOptions.engine && { data: undefined }),
+      ...moreOptions
+    }),
     Layer.merge(handlers, DistriNode.layer)
   )
   DistriNode.runMain(Effect.provide(serveUntilStopped(), node as Layer.Layer<CloudNode, unknown>))

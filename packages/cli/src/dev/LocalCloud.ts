@@ -164,6 +164,8 @@ const envOf = (name: string, address: string, { addresses, dataFolder, env }: Op
     DISTRI_SELF: address,
     DISTRI_NAME: name,
     DISTRI_DATA: join(dataFolder, name),
+    // For a program whose options depend on its engine.
+    DISTRI_ENGINE: process.env.DISTRI_DEV_ENGINE || process.env.DISTRI_ENGINE,
     DISTRI_STORAGE: process.env.DISTRI_STORAGE || storage,
     DISTRI_DEV_STORAGE: storage,
     // With a token, all nodes of a `create-distri` project would serve a dashboard on the same port.

@@ -69,11 +69,12 @@ export const move = Effect.fnUntraced(function* <A>(
   to: Destination<A>,
   onStep: (text: string) => Effect.Effect<void>
 ) {
-  const { held: earlier, isOnPostgres } = yield* status
+  const { held: earlier, isOnPostgres, optionIssues } = yield* status
   if (isOnPostgres) return yield* failCommand(alreadyOnPostgres)
   yield* requireSame(earlier, to)
   if (earlier !== undefined && earlier.id === (yield* to.logId)) return undefined
   yield* to.lock
+  for (const issue of optionIssues) yield* onStep(`on PostgreSQL, the option ${issue}`)
   const id = yield* (yield* SecureRandom.SecureRandom).ulid
   const record = { id, destination: to.destination, title: to.title }
 

@@ -54,12 +54,12 @@ it("[DP9] Compose publishes the dashboard only on loopback", () => {
   }
 })
 
-it("[PG107] compose.postgres.yaml gives its node the server's URL, and no data folder", () => {
+it("[PG107] compose.postgres.yaml gives its node the URL in .env, or else its own server's, and no data folder", () => {
   const text = Deployments.templateFile("compose.postgres.yaml")
   const { app, postgres } = parse(text).services
   const { POSTGRES_PASSWORD, POSTGRES_USER } = postgres.environment
   const url = `postgres://${POSTGRES_USER}:${POSTGRES_PASSWORD}@postgres/${POSTGRES_USER}?sslmode=disable`
-  assert.strictEqual(app.environment.DISTRI_ENGINE, url)
+  assert.strictEqual(app.environment.DISTRI_ENGINE, `\${DISTRI_ENGINE:-${url}}`)
   assert.notProperty(app.environment, "DISTRI_DATA")
   const guide = Deployments.templateFile("DEPLOYING.md")
   assert.include(guide, `engine move --to "${url.replace(POSTGRES_PASSWORD, "$password")}" `)

@@ -192,7 +192,7 @@ test("[PG108] the copy accepts writes, on the storage of the old cloud", functio
   )
 
   const [ids, { problem }] = yield* onNode(
-    { ...options, engine: engineOf(url) },
+    { ...options, backup: { ...options.backup, continuous: false }, engine: engineOf(url) },
     Effect.all([idsAfterWrite, isBackedUp])
   )
   assert.deepStrictEqual([ids, problem], [["new", "old"], undefined])

@@ -19,7 +19,7 @@ export interface BackupSchedule {
   readonly keep?: number | undefined
   /**
    * Also uploads the log within seconds of each write, so that `distri restore --at` can restore any moment since the
-   * oldest backup. Has no effect on PostgreSQL. Default false.
+   * oldest backup. Refused on PostgreSQL. Default false.
    */
   readonly continuous?: boolean | undefined
   /** Who may take a backup with `distri backup`. Default: holders of the cloud key. */

@@ -66,7 +66,7 @@ export class GetMove extends Service.make("distri/GetMove", {
     /** Of all collections, and of their indexes. */
     totals: Totals,
     maxScanned: Schema.optionalKey(Schema.Number),
-    /** The options of this node that PostgreSQL refuses or ignores, each as a sentence. */
+    /** The options of this node that PostgreSQL refuses, or that limit it, each as a sentence. */
     optionIssues: Schema.Array(Schema.String)
   }),
   error: ReadError,
@@ -191,5 +191,5 @@ const optionIssuesOf = ({ backup, databaseLimits, log }: CloudNodeOptions) =>
       "databaseLimits still limits the size of the database; remove maxDocuments and maxBytes",
     isSchedule(backup) &&
       backup.continuous === true &&
-      "backup.continuous has no effect; archive PostgreSQL's write-ahead log instead"
+      "backup.continuous is refused; turn it off where DISTRI_ENGINE is set, and archive PostgreSQL's write-ahead log instead"
   ].filter((issue) => issue !== false)

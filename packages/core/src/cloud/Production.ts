@@ -1,53 +1,91 @@
 /**
- * Keeps a node in production from accepting writes that it would lose (DP1, DP2).
+ * Decides where a node's data lives, and refuses a start that would lose it: in memory by accident (DP1), or empty
+ * beside the cloud's own backups (DP2).
  *
- * Released programs may run in memory, or start empty beside their storage, so they only get warnings. Continuous
- * backup promises to lose seconds at most, so a program that asks for it is refused instead.
+ * The checks are not effects, because one more step of a fiber would change the order of events for existing seeds.
  */
+import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
 import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
-import { Storage } from "../storage/Storage.ts"
+import { StandIn, Storage } from "../storage/Storage.ts"
 import type { CloudNodeOptions } from "./CloudNode.ts"
-import { dieWithAdvice } from "./internal/dieWithAdvice.ts"
+import { adviceError, dieWithAdvice } from "./internal/dieWithAdvice.ts"
 import { anyContent } from "./internal/storage/claim.ts"
-import { isSchedule } from "./internal/storage/options.ts"
+import { storageOf } from "./internal/storage/layer.ts"
+import { DataIsUnplaced, Deployment, placeUnderDev, type UnderDev } from "./Deployment.ts"
 
-/** Marks the settings of a node in production. A symbol, so that it survives a spread of the settings. */
-export const expectsData = Symbol.for("@distri/core/expectsData")
+const inMemory = ":memory:"
 
-/** Keeps the engine of `DISTRI_ENGINE` in the settings, so that a node notices an option that replaces it (PG107). */
-export const engineOfVariable = Symbol.for("@distri/core/engineOfVariable")
-
-type Options = CloudNodeOptions & { readonly [expectsData]?: boolean }
-
-const isContinuous = ({ backup }: Options) => isSchedule(backup) && Boolean(backup.continuous)
-
-const noData =
-  "this node has no data folder, so the database is lost when most nodes stop; set DISTRI_DATA to a folder on a persistent disk, or to :memory: if the data is disposable"
-
-/** Refuses or warns if the database would be only in memory. Undefined if there is nothing to say. */
-export const checkDataFolder = (options: Options): Effect.Effect<void> | undefined => {
-  const { data, voter } = options
-  if (!options[expectsData] || data || voter === false) return undefined
-  return isContinuous(options) ? dieWithAdvice(noData) : Effect.logWarning(noData)
+/** Undefined in a `TestCloud`, in the simulator, and on a platform without a disk. */
+const deployment = () => {
+  const fiber = Fiber.getCurrent()!
+  return fiber.getRef(StandIn) === undefined ? fiber.getRef(Deployment) : undefined
 }
 
-/** The check before this node bootstraps an empty cloud, if it needs one. */
-export const checkStorage = (options: Options): Effect.Effect<void> | undefined => {
-  const { data, storage } = options
-  if (!options[expectsData] || !isContinuous(options)) return undefined
-  // The start fails for the missing storage. An empty cloud in the folder would evade the next check.
-  if (storage === undefined) return Effect.never
-  const lostData = `the data folder ${data} has no database, but the storage has backups or files, so this node does not start an empty cloud. If the disk is not mounted, mount it. If the data is lost, stop this node and run "distri restore STORAGE --data ${data}", with STORAGE as in DISTRI_STORAGE. To start empty, use another storage folder or prefix`
+/** The options with the data folder and engine that the node uses. A JavaScript caller may have passed anything. */
+export const place = (given: CloudNodeOptions & UnderDev): CloudNodeOptions => {
+  const options = given?.[placeUnderDev]?.(given) ?? given
+  return options?.data === inMemory && !options.engine ? { ...options, data: undefined } : options
+}
+
+/** Throws if the node `storesData`, and was not told where. Returns the context for `requireData`. */
+export const checkPlace = (
+  given: CloudNodeOptions,
+  { data, engine, voter }: CloudNodeOptions,
+  storesData: boolean
+): Context.Context<never> => {
+  const isPlaced = Boolean(given.data ?? data ?? engine) || voter === false
+  const isUnplaced = !isPlaced && deployment()?.allowsMemory === false
+  if (isUnplaced && storesData) throw unplaced("collections, files or backups")
+  return Context.make(DataIsUnplaced, isUnplaced)
+}
+
+/** For a layer on top of a node. Throws if that node was not told where its data lives. */
+export const requireData = (what: string): void => {
+  if (Fiber.getCurrent()!.getRef(DataIsUnplaced)) throw unplaced(what)
+}
+
+const unplaced = (what: string) =>
+  adviceError(
+    `this node has ${what}, but no place for its data, which a restart would lose. Set DISTRI_DATA to a folder on a persistent disk, or DISTRI_ENGINE to a PostgreSQL URL; a program that uses neither serve nor DistriNode.settings gives its node the option data: "FOLDER". If the data is disposable, set DISTRI_DATA=${inMemory} or data: "${inMemory}"`
+  )
+
+/** The check before a node that uses its storage creates an empty cloud. */
+export const checkStorage = (options: CloudNodeOptions): Effect.Effect<void> | undefined => {
+  if (deployment() === undefined) return undefined
+  const { empty, fix } = adviceFor(options)
   return Effect.matchEffect(
-    Effect.provide(Storage.use(anyContent), Layer.fresh(Layer.orDie(storage))),
+    Effect.provide(Storage.use(anyContent), Layer.fresh(storageOf(options))),
     {
-      onSuccess: (found) => (Option.isSome(found) ? dieWithAdvice(lostData) : Effect.void),
+      onSuccess: (found) =>
+        Option.isSome(found)
+          ? dieWithAdvice(
+              `${empty}, but the storage has backups or files, so this node does not start an empty cloud. ${fix}, with STORAGE as in DISTRI_STORAGE. To start empty, use another storage folder or prefix`
+            )
+          : Effect.void,
       onFailure: ({ issue }) =>
         dieWithAdvice(
-          `the data folder ${data} has no database, and this node starts an empty cloud only if the storage has no backups. The storage cannot be read: ${issue}`
+          `${empty}, and this node starts an empty cloud only if the storage has no backups. The storage cannot be read: ${issue}`
         )
     }
   )
+}
+
+const adviceFor = ({ data, engine }: CloudNodeOptions) => {
+  if (engine !== undefined)
+    return {
+      empty: "the engine has no database",
+      fix: `Check the server, and the name of the database, schema or stream. If the data is lost, restore it with "distri engine copy --from STORAGE --to URL"`
+    }
+  if (data === undefined)
+    return {
+      empty: "the database is in memory, and has no data",
+      fix: `To restore the data, run "distri restore STORAGE --data FOLDER" and set DISTRI_DATA=FOLDER`
+    }
+  return {
+    empty: `the data folder ${data} has no database`,
+    fix: `If the disk is not mounted, mount it. If the data is lost, stop this node and run "distri restore STORAGE --data ${data}"`
+  }
 }

@@ -84,16 +84,10 @@ export class EngineNode extends Context.Service<
     readonly scanMax?: number
     /** If false, the node never takes the leadership. Default true. */
     readonly mayLead?: boolean
+    /** The engine runs this before it creates an empty database. It dies if the cloud has had data. */
+    readonly beforeEmptyStart?: Effect.Effect<void> | undefined
   }
 >()("@distri/core/log/EngineNode, which CloudNode.layer provides to its option engine") {}
-
-/**
- * Marks the options of a node whose `data` is an offer of `distri dev`, and not the user's choice. A node with an
- * engine declines that folder, and refuses any other. A symbol, so that it survives a spread of the settings.
- *
- * @internal
- */
-export const dataIsOffered = Symbol.for("@distri/core/log/dataIsOffered")
 
 /** The type of the option `engine` of `CloudNode`. @category layers @since 0.1.0 */
 export type EngineLayer<E = never> = Layer.Layer<

@@ -4,12 +4,15 @@ import * as Layer from "effect/Layer"
 import * as Logger from "effect/Logger"
 import * as Stream from "effect/Stream"
 import { Base, startNode } from "../../../harness/cloud.ts"
+import { Tasks } from "../../../harness/damage.ts"
 import { simulated } from "../../../harness/simulated.ts"
 import { DiskImage } from "../../../simulation/src/disk/DiskImage.ts"
 import * as SimDisk from "../../../simulation/src/disk/SimDisk.ts"
-import { expectsData } from "../../src/cloud/Production.ts"
+import { Deployment } from "../../src/cloud/Deployment.ts"
+import * as NodePart from "../../src/cloud/NodePart.ts"
 import { type CloudNodeOptions, Disk, Storage } from "../../src/index.ts"
 import { MemoryBucket } from "../../src/storage/MemoryBucket.ts"
+import { StandIn } from "../../src/storage/Storage.ts"
 import { StorageError } from "../../src/storage/StorageError.ts"
 
 const test = (name: string, body: () => Effect.fn.Return<void, unknown, any>) =>
@@ -23,14 +26,24 @@ const test = (name: string, body: () => Effect.fn.Return<void, unknown, any>) =>
       ) as never
   )
 
-test("[DP1] without a data folder, continuous backup is refused, and other programs are warned", function* () {
-  assert.match(yield* tryStart(backedUp(new MemoryBucket().storage)), /^refused.*set DISTRI_DATA/)
-  assert.match(yield* tryStart({}), /^started.*set DISTRI_DATA/)
-  assert.notInclude(yield* tryStart({ data: "/a" }), "DISTRI_DATA")
-  const told = { ...backedUp(new MemoryBucket().storage), [expectsData]: false }
-  assert.match(yield* tryStart(told), /^started/)
+test("[DP1] a node that stores data starts only if it is told where", function* () {
+  const collections = [Tasks]
+  const refused = /^refused.*Set DISTRI_DATA/
+  assert.match(yield* tryStart({ collections }), refused)
+  assert.match(yield* tryStart(backedUp(new MemoryBucket().storage)), refused)
+  const part = NodePart.layer("a", { services: [], collections, handlers: Layer.empty })
+  assert.match(yield* Effect.provide(tryStart({}), part), refused)
+
+  assert.match(yield* tryStart({}), /^started/)
+  assert.match(yield* tryStart({ collections, data: "/a" }), /^started/)
+  assert.match(yield* tryStart({ collections }, [], { allowsMemory: true }), /^started/)
+  const inTest = Effect.provideService(tryStart({ collections }), StandIn, new MemoryBucket())
+  assert.match(yield* inTest, /^started/)
+  // A folder would refuse the second name.
+  for (const name of ["a", "b"])
+    assert.match(yield* tryStart({ collections, data: ":memory:", name }), /^started/)
   yield* startNode(7402)
-  assert.notInclude(yield* tryStart({ voter: false }, [7402]), "DISTRI_DATA")
+  assert.match(yield* tryStart({ collections, voter: false }, [7402]), /^started/)
 })
 
 test("[DP2] an empty folder starts no cloud beside a used storage, but joins one", function* () {
@@ -47,6 +60,8 @@ test("[DP2] an empty folder starts no cloud beside a used storage, but joins one
   for (let restart = 0; restart < 2; restart++)
     assert.match(yield* tryStart(empty), /^refused.*distri restore STORAGE --data \/new/)
 
+  assert.match(yield* tryStart({ ...options, data: ":memory:" }), /^refused.*distri restore/)
+
   yield* startNode(7402, [], { ...options, log, data: "/a", name: "a" })
   assert.match(yield* tryStart({ ...options, data: "/b", name: "b" }, [7402]), /^started/)
 })
@@ -54,17 +69,22 @@ test("[DP2] an empty folder starts no cloud beside a used storage, but joins one
 const log = { segmentBytes: 65_536 }
 
 const backedUp = (storage: Storage["Service"]) => ({
-  backup: { cron: "0 3 * * *", zone: "UTC", continuous: true },
+  backup: { cron: "0 3 * * *", zone: "UTC" },
   storage: Layer.succeed(Storage, storage)
 })
 
-/** Runs a node in production for a moment. Returns its log, or why it was refused. */
-const tryStart = (options: Partial<CloudNodeOptions>, seeds: ReadonlyArray<number> = []) => {
+/** Runs a deployed node for a moment. Returns its log, or why it was refused. */
+const tryStart = (
+  options: Partial<CloudNodeOptions>,
+  seeds: ReadonlyArray<number> = [],
+  deployment = { allowsMemory: false }
+) => {
   const lines: Array<unknown> = []
-  const all = { [expectsData]: true, name: "a", log, ...options }
+  const all = { name: "a", log, ...options }
   return startNode(7401, seeds, all).pipe(
     Effect.andThen(Effect.sleep("2 seconds")),
     Effect.scoped,
+    Effect.provideService(Deployment, deployment),
     Effect.map(() => `started: ${lines.join()}`),
     Effect.catchDefect((defect) => Effect.succeed(`refused: ${String(defect)}`)),
     Effect.provide(Logger.layer([Logger.make(({ message }) => lines.push(message))]))

@@ -138,7 +138,6 @@ test("[SO12] a storage without the mark proves neither that a file is gone, nor 
 
 test("[SO6] a cloud that has lost its data changes nothing in the storage", function* (bucket) {
   yield* (yield* start(7401, bucket)).stop
-  assert.include(lines.join(), "set DISTRI_DATA")
   const before = [...bucket.objects]
   const empty = yield* start(7401, bucket)
   yield* Effect.sleep("21 seconds")

@@ -31,7 +31,7 @@ process.once("disconnect", () => process.exit())
 const listen = "127.0.0.1:0"
 const [, , seed] = process.argv
 const Node = Layer.provide(
-  CloudNode.layer(Api, { listen, collections: [Notes], database: () => true }),
+  CloudNode.layer(Api, { listen, data: ":memory:", collections: [Notes], database: () => true }),
   Handlers
 )
 const program: Effect.Effect<never, unknown, Layer.Success<typeof DistriNode.layer>> = seed ===

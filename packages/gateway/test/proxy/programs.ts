@@ -17,7 +17,7 @@ const Api = RpcGroup.make(Double, CountNotes)
 export const token = "check-proxy"
 
 export const nodeLayer = (listen: string) =>
-  Layer.provide(CloudNode.layer(Api, { listen, collections: [Notes] }), [
+  Layer.provide(CloudNode.layer(Api, { listen, data: ":memory:", collections: [Notes] }), [
     Double.toLayer((number) => Effect.delay(Effect.succeed(2 * number), "20 millis")),
     CountNotes.toLayer(() => db(Notes).count())
   ])

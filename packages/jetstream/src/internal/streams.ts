@@ -77,7 +77,11 @@ const layoutOf = ({ maxBytes, replicas, stream }: Settings, identity: Identity) 
 }
 
 /** Opens both streams and checks their settings. If there is no log, creates it as `createAs`, or fails. */
-export const open = Effect.fnUntraced(function* (connection: Connection, createAs?: Identity) {
+export const open = Effect.fnUntraced(function* (
+  connection: Connection,
+  createAs?: Identity,
+  beforeCreate?: Effect.Effect<void>
+) {
   const { settings } = connection
   const { stream } = settings
   // Looks up the state stream first, since it is created last. Otherwise, while another node creates both,
@@ -91,6 +95,7 @@ export const open = Effect.fnUntraced(function* (connection: Connection, createA
       )
     if (createAs === undefined)
       return yield* failWithIssue(`there is no stream ${stream}; check the name`)
+    if (beforeCreate !== undefined) yield* beforeCreate
     logInfo = yield* create(connection, layoutOf(settings, createAs).log)
   }
   const identity = Option.getOrUndefined(

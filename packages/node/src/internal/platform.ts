@@ -3,6 +3,7 @@
  * handling of unhandled promise rejections. Under `distri dev`, it also warns of a write without `yield*`,
  * and of a query that reads the time or random numbers.
  */
+import { Deployment } from "@distri/core/cloud/Deployment"
 import * as DroppedWrites from "@distri/core/functions/DroppedWrites"
 import type { Load } from "@distri/core/rpc/Load"
 import type { Disk } from "@distri/core/log/storage/Disk"
@@ -39,6 +40,14 @@ const underDev = Layer.unwrap(
   )
 )
 
+/** Test runners set `NODE_ENV`. */
+const deployment = Layer.effect(
+  Deployment,
+  Effect.map(Environment, ({ DISTRI_DATA, NODE_ENV }) => ({
+    allowsMemory: DISTRI_DATA?.trim() === ":memory:" || NODE_ENV === "test"
+  }))
+)
+
 export const PlatformWithoutTransport: Layer.Layer<Exclude<Platform, Transport>> = Layer.mergeAll(
   NodeDisk.layer,
   NodeLoad.layer,
@@ -49,5 +58,6 @@ export const PlatformWithoutTransport: Layer.Layer<Exclude<Platform, Transport>>
   Signature.layerWebCrypto,
   Rejections.layer,
   underDev,
+  deployment,
   Layer.succeed(Uptime, () => os.uptime() * 1000)
 ).pipe(Layer.provideMerge(SecureRandom.layerWebCrypto))

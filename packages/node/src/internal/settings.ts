@@ -2,12 +2,13 @@
  * Reads node and client settings from environment variables. `DISTRI_NODES` is the same on every machine, and
  * each node finds its own entry by host name or IP address.
  */
-import { dataIsOffered, type EngineLayer } from "@distri/core/log/LogEngine"
+import type { EngineLayer } from "@distri/core/log/LogEngine"
+import type { CloudNodeOptions } from "@distri/core/cloud/CloudNode"
 import { NodeId } from "@distri/core/rpc/UpdateInfo"
 import type { Storage } from "@distri/core/storage/Storage"
 import { storageUnderDev } from "@distri/core/storage/underDev"
 import * as Address from "@distri/core/transport/Address"
-import { engineOfVariable, expectsData } from "@distri/core/cloud/Production"
+import { engineOfVariable, placeUnderDev } from "@distri/core/cloud/Deployment"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import type * as Result from "effect/Result"
@@ -87,7 +88,7 @@ export const readForNode: Effect.Effect<Settings, SettingRefused> = Effect.gen(f
   const { DISTRI_ABANDON, DISTRI_NAME, DISTRI_RESTORE, DISTRI_SELF, DISTRI_UNDER_DEV } =
     yield* Environment
   yield* warnOfQuotedSecrets
-  const { data, ...expectation } = yield* readData
+  const data = yield* readData
   const nodes = yield* readNodes
   const self = DISTRI_SELF === undefined ? yield* findSelf(nodes) : yield* parseSelf(DISTRI_SELF)
   const name = DISTRI_NAME?.trim() ?? self
@@ -103,49 +104,67 @@ export const readForNode: Effect.Effect<Settings, SettingRefused> = Effect.gen(f
     listen: Address.isLoopback(self) ? self : yield* wildcardAddress(Address.parts(self).port),
     seeds: nodes.filter((node) => node !== self),
     data,
-    ...expectation,
-    ...(yield* readEngine(DISTRI_UNDER_DEV ? undefined : data)),
+    ...(yield* DISTRI_UNDER_DEV ? readEngineUnderDev(data) : readEngine(data)),
     ...(yield* readVoter),
     ...(yield* DISTRI_UNDER_DEV ? readStorageUnderDev(data) : readStorage(data)),
-    ...(DISTRI_UNDER_DEV ? { [dataIsOffered]: true } : {}),
     ...(DISTRI_ABANDON?.trim() ? { abandon: DISTRI_ABANDON.trim() } : {}),
     ...(DISTRI_RESTORE ? { restore: DISTRI_RESTORE.trim() } : {})
   }
 })
 
-/** `serve` expects data unless this says otherwise. */
-const readData: Effect.Effect<Pick<Settings, "data">, SettingRefused> = Effect.gen(function* () {
-  const { DISTRI_DATA, DISTRI_UNDER_DEV, NODE_ENV } = yield* Environment
+const readData: Effect.Effect<string | undefined, SettingRefused> = Effect.gen(function* () {
+  const { DISTRI_DATA, DISTRI_UNDER_DEV } = yield* Environment
   const data = DISTRI_DATA?.trim()
-  if (data === ":memory:") return { data: undefined, [expectsData]: false }
+  if (data === undefined || data === ":memory:") return undefined
   if (data === "")
     return yield* Effect.fail(
       "it is empty; name a folder, or write :memory: to keep data in memory"
     )
-  if (DISTRI_UNDER_DEV) return { data, [expectsData]: false }
-  if (data !== undefined) yield* checkPath("DISTRI_DATA", data)
-  return { data, ...(NODE_ENV === "production" && { [expectsData]: true }) }
+  if (!DISTRI_UNDER_DEV) yield* checkPath("DISTRI_DATA", data)
+  return data
 }).pipe(Effect.mapError((issue) => settingError("DISTRI_DATA", issue)))
 
+const readEngine = Effect.fnUntraced(function* (data: string | undefined) {
+  yield* warnOfMisspelt("DISTRI_ENGINE")
+  const engine = yield* engineIn("DISTRI_ENGINE")
+  if (engine === undefined) return {}
+  if (data === undefined) return { engine, [engineOfVariable]: engine }
+  return yield* settingError(
+    "DISTRI_ENGINE",
+    'a node on PostgreSQL has no data folder, so unset DISTRI_DATA. If the folder has data, first run "distri engine move" while the old cloud runs'
+  )
+})
+
+/** The program's engine may be production's, whose jobs the node would run, and whose data it would migrate (PG36). */
+const readEngineUnderDev = Effect.fnUntraced(function* (data: string | undefined) {
+  const { DISTRI_ENGINE } = yield* Environment
+  const engine = yield* engineIn("DISTRI_DEV_ENGINE")
+  const log = Effect.runForkWith(yield* Effect.context<never>())
+  const place = (given: CloudNodeOptions): CloudNodeOptions => {
+    if (engine !== undefined) return { ...given, data: undefined, engine }
+    if (given.engine === undefined && !DISTRI_ENGINE?.trim()) return given
+    log(
+      Effect.logInfo(
+        `distri dev keeps the data in ${data}, and not in the program's engine, which may be production's; to develop on PostgreSQL, set DISTRI_DEV_ENGINE to the URL of a database for development`
+      )
+    )
+    return { ...given, data, engine: undefined }
+  }
+  return { [placeUnderDev]: place }
+})
+
 /** Messages never show the URL, which may have a password. */
-const readEngine = Effect.fnUntraced(
-  function* (data: string | undefined): Effect.fn.Return<Pick<Settings, "engine">, string> {
-    yield* warnOfMisspelt("DISTRI_ENGINE")
-    const url = (yield* Environment).DISTRI_ENGINE?.trim()
-    if (!url) return {}
+const engineIn = Effect.fnUntraced(
+  function* (variable: string) {
+    const url = (yield* Environment)[variable]?.trim()
+    if (!url) return undefined
     if (!/^postgres(ql)?:\/\//i.test(url))
       return yield* Effect.fail(
         "write postgres://USER:PASSWORD@HOST:PORT/DATABASE?schema=NAME without quotes, or unset it"
       )
-    if (data !== undefined)
-      return yield* Effect.fail(
-        'a node on PostgreSQL has no data folder, so unset DISTRI_DATA. If the folder has data, first run "distri engine move" while the old cloud runs'
-      )
-    const engine = Layer.orDie((yield* loadPostgres).layer({ url: yield* withPassword(url) }))
-    const selected = { engine, [engineOfVariable]: engine }
-    return selected
+    return Layer.orDie((yield* loadPostgres).layer({ url: yield* withPassword(url) }))
   },
-  Effect.mapError((issue) => settingError("DISTRI_ENGINE", issue))
+  (effect, variable) => Effect.mapError(effect, (issue) => settingError(variable, issue))
 )
 
 interface Postgres {

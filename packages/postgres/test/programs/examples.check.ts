@@ -66,7 +66,7 @@ if (data === undefined || !existsSync(suite))
 else
   test(conduit, function* (server) {
     const output = yield* run(["scripts/checkConduit.ts", suite], {
-      CONDUIT_POSTGRES: server.url
+      DISTRI_DEV_ENGINE: `${server.url}?schema=conduit`
     })
     assert.include(output, "passed with the leader killed: 311 of 311")
     assert.equal(yield* countOf(server, "conduit", "users"), 4)

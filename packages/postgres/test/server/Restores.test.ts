@@ -7,7 +7,7 @@ import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import * as Postgres from "../../../harness/postgres/Postgres.ts"
 import * as Proxy from "../../../harness/postgres/Proxy.ts"
-import { checkRewoundEngine } from "../../../harness/staleStart.ts"
+import { checkEmptyEngine, checkRewoundEngine } from "../../../harness/staleStart.ts"
 import { long } from "../../../harness/tags.ts"
 import { PostgresEngine } from "../../src/index.ts"
 import * as Server from "../../src/internal/server.ts"
@@ -85,6 +85,10 @@ long(test)("[PG60] [PG61] so is a snapshot of the disk", function* ({ postgres, 
   const [copy] = yield* Effect.all([Postgres.startCopy(postgres), postgres.start])
   const lost = yield* onNode(url, (node) => add(node, "lost"))
   yield* assertForked(url.replace(postgres.url, copy.url), kept, lost)
+})
+
+long(test)("[DP2] no tables are created beside the backups of a cloud", function* ({ url }) {
+  yield* checkEmptyEngine(Layer.orDie(PostgresEngine.layer({ url })))
 })
 
 long(test)(

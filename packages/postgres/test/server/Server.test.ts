@@ -1,3 +1,4 @@
+import { Storage } from "@distri/core/storage/Storage"
 import { Unavailable } from "@distri/core"
 import { assert, describe } from "@effect/vitest"
 import * as Cause from "effect/Cause"
@@ -224,6 +225,12 @@ test("[PG19] refuses the options of a node that could have no effect", function*
   assert.include(
     Cause.pretty(yield* Effect.flip(Effect.sandbox(starting))),
     "maxResultBytes limits results in memory"
+  )
+  const backup = { cron: "0 3 * * *", zone: "UTC", continuous: true }
+  const continuous = startNode({ url }, { backup, storage: Storage.layerMemory })
+  assert.include(
+    Cause.pretty(yield* Effect.flip(Effect.sandbox(continuous))),
+    "backup.continuous cannot back up each write"
   )
 })
 

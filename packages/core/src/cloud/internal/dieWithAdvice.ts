@@ -2,5 +2,8 @@
 import * as Effect from "effect/Effect"
 
 export const dieWithAdvice = (message: string): Effect.Effect<never> =>
+  Effect.die(adviceError(message))
+
+export const adviceError = (message: string): Error =>
   // Without the prefix, Effect prints the further lines of a message twice.
-  Effect.die(Object.assign(new Error(message), { stack: `Error: ${message}` }))
+  Object.assign(new Error(message), { stack: `Error: ${message}` })

@@ -5,6 +5,7 @@ import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Layer from "effect/Layer"
 import * as SubscriptionRef from "effect/SubscriptionRef"
+import type { EngineNode } from "../../log/LogEngine.ts"
 import * as RaftLog from "../../log/RaftLog.ts"
 import { RaftTransport } from "../../log/RaftTransport.ts"
 import type { ClusterId } from "../../log/ReplicatedLog.ts"
@@ -19,7 +20,6 @@ import type { NodeId } from "../../rpc/UpdateInfo.ts"
 import type { CloudNodeOptions } from "../CloudNode.ts"
 import { makeRaftTransport } from "../NodeCall.ts"
 import { NoDisk } from "../NoDisk.ts"
-import * as Production from "../Production.ts"
 import { isComputeOnly } from "./computeOnly.ts"
 import { initialState } from "./restore.ts"
 import { withRestoreCheck } from "./storage/restoreCheck.ts"
@@ -29,12 +29,11 @@ const segmentBytesFor = (logBytes: number) => (restartsOften() ? 1024 * 1024 : l
 
 export const embeddedLog = (
   options: CloudNodeOptions,
-  { cluster, node }: { readonly cluster: ClusterId; readonly node: NodeId },
+  { beforeEmptyStart, cluster, node }: EngineNode["Service"] & { readonly node: NodeId },
   logBytes: number,
   seeds: ReadonlyArray<string>
 ) => {
   const { log, restore, voter } = options
-  const beforeEmptyStart = Production.checkStorage(options)
   const { retainedMaxBytes = logBytes, segmentBytes = segmentBytesFor(logBytes) } = log ?? {}
   return Effect.map(initialState(restore), (initial) =>
     RaftLog.layer({
@@ -86,8 +85,6 @@ const selectLogStorage = Effect.fnUntraced(function* (
   cluster: ClusterId
 ) {
   const { data } = options
-  const check = Production.checkDataFolder(options)
-  if (check !== undefined) yield* check
   if (data === undefined) return MemoryStorage.layer()
   const disk = yield* Effect.serviceOption(Disk)
   if (disk._tag === "None") return yield* new NoDisk({ data })

@@ -22,6 +22,8 @@ import { coarseSleep } from "../../sharedTimer.ts"
 import type { Address } from "../../transport/Address.ts"
 import { denyListCollection } from "../AccessServices.ts"
 import { callNode } from "../NodeCall.ts"
+import { dieWithAdvice } from "./dieWithAdvice.ts"
+import { isSchedule } from "./storage/options.ts"
 import * as Tallies from "./tallies.ts"
 
 export const layer = <E>(engine: EngineLayer<E>, self: EngineNode["Service"], options: Options) =>
@@ -38,6 +40,7 @@ export const layer = <E>(engine: EngineLayer<E>, self: EngineNode["Service"], op
   )
 
 interface Options {
+  readonly backup?: unknown
   readonly voter?: boolean | undefined
   readonly databaseLimits?: Pick<DatabaseOptions, "maxResultBytes" | "maxScanned"> | undefined
 }
@@ -46,9 +49,13 @@ const refuse = (issue: string) =>
   Effect.die(new Error(`a node cannot run with these options: ${issue}; leave it out`))
 
 /** Stops the start if an option cannot take effect, because the engine keeps the documents (PG19). */
-const refuseUnsupported = Effect.fnUntraced(function* ({ databaseLimits }: Options) {
+const refuseUnsupported = Effect.fnUntraced(function* ({ backup, databaseLimits }: Options) {
   const { documents, info } = (yield* LogEngine).log
   if (documents === undefined) return
+  if (isSchedule(backup) && backup.continuous)
+    return yield* dieWithAdvice(
+      `backup.continuous cannot back up each write on ${info.engine}, so only the scheduled backups would exist. Archive the server's write-ahead log instead, and turn the option off; for an application that runs on both engines, write continuous: !process.env.DISTRI_ENGINE`
+    )
   if (databaseLimits?.maxResultBytes !== undefined)
     return yield* refuse(
       `databaseLimits.maxResultBytes limits results in memory, but ${info.engine} keeps them`

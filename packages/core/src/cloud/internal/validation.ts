@@ -4,7 +4,6 @@ import * as Result from "effect/Result"
 import type * as Rpc from "effect/rpc/Rpc"
 import * as Schema from "effect/Schema"
 import * as Language from "@distri/store/command/Language"
-import { dataIsOffered } from "../../log/LogEngine.ts"
 import { ClusterId } from "../../log/ReplicatedLog.ts"
 import { type AccessKind, isCallers, type Repeat } from "../../rpc/Access.ts"
 import * as Fingerprint from "../../rpc/codec/Fingerprint.ts"
@@ -12,7 +11,7 @@ import type * as Service from "../../rpc/Service.ts"
 import { optionsOf } from "../../rpc/Service.ts"
 import { reportMaxBytes, NodeId, UpdateInfo } from "../../rpc/UpdateInfo.ts"
 import * as Address from "../../transport/Address.ts"
-import { engineOfVariable } from "../Production.ts"
+import { engineOfVariable } from "../Deployment.ts"
 import { findInNodeOptions } from "./nodeOptions.ts"
 import { backupCallers, storageIssue } from "./storage/options.ts"
 
@@ -168,11 +167,11 @@ export const optionsIssue = (options: unknown): string | undefined => {
     return `a node has to know where to listen: CloudNode.layer(services, { listen: "127.0.0.1:7400" })`
   const issue = findInNodeOptions(options) ?? storageIssue(Object(options))
   if (issue !== undefined) return issue
-  const { engine, [dataIsOffered]: isOffered, [engineOfVariable]: selected } = Object(options)
+  const { engine, [engineOfVariable]: selected } = Object(options)
   if (selected !== undefined && selected !== engine)
     return "DISTRI_ENGINE and the option engine both select an engine; remove one of the two"
   const given = { ...options, backup: backupCallers(Object(options)) }
-  const result = decodeOptions(engine && isOffered ? { ...given, data: undefined } : given)
+  const result = decodeOptions(given)
   return Result.isFailure(result)
     ? `a node cannot run with these options: ${result.failure.message}`
     : undefined

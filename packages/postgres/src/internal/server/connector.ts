@@ -87,17 +87,25 @@ export const make = (config: Config) => {
 export const start = (
   { connect, title }: Connector,
   { name, startTimeoutMs }: Config,
-  cluster: string
+  cluster: string,
+  beforeEmptyStart: Effect.Effect<void> = Effect.void
 ) => {
   let hasWarned = false
+  const inTime = within(checkTimeoutMs)
   const prepare = Effect.fnUntraced(function* (connection: Checked) {
-    yield* Copies.check(connection, name)
-    yield* Schema.create(connection, name, cluster)
+    yield* inTime(Copies.check(connection, name))
+    if (yield* inTime(Schema.isEmpty(connection, name))) {
+      yield* beforeEmptyStart
+      yield* inTime(Schema.create(connection, name, cluster))
+    }
+    return yield* inTime(open(connection))
+  })
+  const open = Effect.fnUntraced(function* (connection: Checked) {
     const cloud = yield* Schema.check(connection, name, cluster)
     const isMigrating = yield* Migrator.begin(connection, name)
     const hasEraEnded = yield* Copies.endLease(connection, name)
     return { cloud, hasEraEnded, isMigrating, isPooled: connection.isPooled }
-  }, within(checkTimeoutMs))
+  })
   const warnOnce = ({ issue, mayPass }: Failure) => {
     if (hasWarned || !mayPass) return Effect.void
     hasWarned = true

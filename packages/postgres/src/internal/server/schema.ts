@@ -48,6 +48,9 @@ const otherCloudsSql = `to_json(array(select nspname::text from pg_namespace n w
   and array(select relname::text from pg_class where relnamespace = n.oid and relkind in ('r', 'p'))
     @> '{${Tables.names}}'::text[] order by 1))`
 
+export const isEmpty = (connection: Connection, name: string) =>
+  Effect.map(find(connection, name), ({ tables }) => tables.length === 0)
+
 /** Creates the schema if it is missing, and the tables if it is empty. */
 export const create = Effect.fnUntraced(function* (
   connection: Connection,

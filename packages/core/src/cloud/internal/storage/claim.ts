@@ -111,7 +111,7 @@ const makeMark = Effect.gen(function* () {
     return (
       (yield* readMark) ??
       (yield* refused(
-        `the storage has files or backups of another cloud, or of this one before it lost its data, as a cloud without DISTRI_DATA does when it stops; bring that back with "distri restore STORAGE --data FOLDER", or give this cloud an empty folder or prefix`
+        `the storage has files or backups of another cloud, or of this one before it lost its data; bring that back with "distri restore STORAGE --data FOLDER", or give this cloud an empty folder or prefix`
       ))
     )
   const key = `marks/${yield* (yield* SecureRandom.SecureRandom).ulid}`

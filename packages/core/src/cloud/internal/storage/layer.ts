@@ -5,7 +5,6 @@ import * as Layer from "effect/Layer"
 import * as Schedule from "effect/Schedule"
 import * as Stream from "effect/Stream"
 import { Halt } from "../../../Halt.ts"
-import { ReplicatedLog } from "../../../log/ReplicatedLog.ts"
 import { monotonicMs, monotonicMsOf } from "../../../monotonicMs.ts"
 import { makeWarnOnce } from "../../../Options.ts"
 import * as Instruments from "../../../rpc/Instruments.ts"
@@ -14,7 +13,7 @@ import * as History from "../../../storage/History.ts"
 import { NodeStorage } from "../../../storage/NodeStorage.ts"
 import { LogTail } from "../../../storage/pure/LogTail.ts"
 import * as StoredBackups from "../../../storage/pure/StoredBackups.ts"
-import { StandIn, Storage, unlessSimulated } from "../../../storage/Storage.ts"
+import { Storage, unlessSimulated } from "../../../storage/Storage.ts"
 import { isNotFound, refused, StorageError } from "../../../storage/StorageError.ts"
 import { storageUnderDev, type UnderDev } from "../../../storage/underDev.ts"
 import type { CloudNodeOptions } from "../../CloudNode.ts"
@@ -57,12 +56,6 @@ const missing = Effect.suspend(() =>
   )
 )
 
-const inMemory =
-  "the database is only in memory, so once all nodes have stopped, the cloud is refused by its own storage; set DISTRI_DATA"
-
-const onPostgres =
-  "backup.continuous has no effect on PostgreSQL; use the server's own point-in-time recovery (WAL archiving). Scheduled backups still run"
-
 const unrotated =
   "deleted files stay in the storage, since it has backups that no schedule replaces; set the option backup again, or delete the folder backups there"
 
@@ -76,10 +69,7 @@ const start = Effect.fnUntraced(function* (
   hold: LogHold | undefined
 ) {
   const schedule = isSchedule(options.backup) ? options.backup : undefined
-  const keepsLog = !options.engine && options.voter !== false
   const warnOnce = makeWarnOnce()
-  if (keepsLog && !options.data && (yield* StandIn) === undefined)
-    yield* Effect.logWarning(inMemory)
   const raw = yield* Storage
   const history = History.reader(raw)
   const { claimed, marked, problem, renew } = yield* keepClaim
@@ -112,15 +102,12 @@ const start = Effect.fnUntraced(function* (
       return StoredBackups.retainedSinceMs(all, cloud, schedule !== undefined)
     })
   })
-  const isExternal = (yield* ReplicatedLog).documents !== undefined
-  if (tail && isExternal) yield* Effect.logInfo(onPostgres)
   const put: typeof raw.put = (key, bytes) => change(current, raw.put(key, bytes))
   const [archive, claims] = [
     { ...storage, put },
     { claimed: current, marked }
   ]
-  const shipper =
-    tail && !isExternal ? yield* Shipper.make(archive, claims, tail, stale) : undefined
+  const shipper = tail && (yield* Shipper.make(archive, claims, tail, stale))
   const backups = schedule && (yield* Backups.make(schedule, archive, claims, history, shipper))
   const renewOrCheck = renew.pipe(Effect.catch(() => stale.ifReplaced))
   const loops = [
