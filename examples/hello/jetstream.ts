@@ -7,7 +7,7 @@ import { Services, Shout } from "./services.ts"
 
 const [servers = "", listen = "127.0.0.1:7400"] = process.argv.slice(2)
 
-const engine = JetStreamLog.layer({ servers, stream: "shop" })
+const engine = JetStreamLog.layer({ servers, stream: "shop", syncAlways: true })
 
 const Node = CloudNode.layer(Services, { listen, engine }).pipe(
   Layer.provide(Shout.toLayer((text) => Effect.succeed(text.toUpperCase()))),

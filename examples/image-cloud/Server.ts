@@ -72,7 +72,9 @@ export const serve = Effect.fnUntraced(function* (
 
 /** Loads the NATS client only if it is needed. */
 const jetStream = (servers: string) =>
-  Effect.promise(async () => (await import("distri/jetstream")).JetStreamLog.layer({ servers }))
+  Effect.promise(async () =>
+    (await import("distri/jetstream")).JetStreamLog.layer({ servers, syncAlways: false })
+  )
 
 const stdinEnds = Effect.callback<void>((resume) => {
   const end = () => resume(Effect.void)

@@ -3,11 +3,11 @@
  * backup and restoring it.
  */
 import { type Backup, Client, TakeBackup } from "@distri/core"
-import { withPassword } from "@distri/node/internal/postgresUrl"
 import * as Command from "effect/cli/Command"
 import * as Flag from "effect/cli/Flag"
 import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
+import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import { load } from "./backupFile.ts"
 import { prepareFolder, summarize } from "./Backups.ts"
@@ -39,7 +39,12 @@ const flags = {
     Flag.Literals("replicas", ["1", "3", "5"]),
     "The number of NATS servers that replicate the stream. Default: 3"
   ),
-  maxBytes: countFlag("max-bytes", "The size limit of the new stream. Default: 1 GiB")
+  maxBytes: countFlag("max-bytes", "The size limit of the new stream. Default: 1 GiB"),
+  natsOptions: textFlag(
+    "nats-options",
+    "JSON",
+    'Further options of JetStreamLog.layer, such as {"connection":{"tls":{"caFile":"ca.pem"}}}'
+  )
 }
 type Flags = Command.Command.Config.Infer<typeof flags>
 
@@ -75,13 +80,28 @@ const loadPostgres = loadEngine(
 
 const credentialsMaxMiB = 1
 
+const decodeObject = Schema.decodeEffect(
+  Schema.fromJsonString(Schema.Record(Schema.String, Schema.Unknown))
+)
+
 const natsOptions = Effect.fnUntraced(function* (
   servers: string,
-  { creds, maxBytes, replicas }: Flags
+  { creds, maxBytes, natsOptions: json = "{}", replicas }: Flags
 ) {
   const credentials =
     creds && new TextDecoder().decode(yield* Files.readAll(Files.read(creds), credentialsMaxMiB))
-  return { servers, credentials, maxBytes, replicas: replicas && (Number(replicas) as 1 | 3 | 5) }
+  // The error of the parser would quote the text, which may have a password.
+  const further = yield* Effect.catchTag(decodeObject(json), "SchemaError", () =>
+    failCommand(`--nats-options takes a JSON object, such as {"startTimeout":"2 minutes"}`)
+  )
+  const count = replicas && (Number(replicas) as 1 | 3 | 5)
+  return {
+    ...further,
+    servers,
+    ...(credentials && { credentials }),
+    ...(maxBytes && { maxBytes }),
+    ...(count && { replicas: count })
+  }
 })
 
 const restoreToStream = Effect.fnUntraced(function* <E, R>(
@@ -107,7 +127,7 @@ const restoreToSchema = Effect.fnUntraced(function* <E, R>(
 ) {
   const { restore } = yield* loadPostgres
   const onVerified = yield* Progress.counter("verifying", undefined, formatBytes)
-  return yield* restore({ url: yield* withPassword(url) }, bytes, {
+  return yield* restore({ url }, bytes, {
     source: Files.inputNameOf(sourceName),
     onVerified
   })
@@ -163,7 +183,7 @@ const copyDatabase = Effect.fnUntraced(
     }
     const bytes: Stream.Stream<Uint8Array, Error, SecureRandom.SecureRandom> =
       kindOf(from) === "postgres"
-        ? (yield* loadPostgres).take({ url: yield* withPassword(from) })
+        ? (yield* loadPostgres).take({ url: from })
         : (yield* loadJetStream).take(yield* natsOptions(from, args))
     return yield* restoreToDestination(bytes, "the snapshot", args)
   },
@@ -175,6 +195,7 @@ const checkFlags = Effect.fnUntraced(function* ({
   creds,
   from = "",
   maxBytes,
+  natsOptions: json,
   replicas,
   to
 }: Flags) {
@@ -189,7 +210,12 @@ const checkFlags = Effect.fnUntraced(function* ({
       )
   if (kindOf(to) !== "nats")
     yield* noteIgnored(
-      { creds: !!creds && kindOf(from) !== "nats", "max-bytes": !!maxBytes, replicas: !!replicas },
+      {
+        creds: !!creds && kindOf(from) !== "nats",
+        "nats-options": !!json && kindOf(from) !== "nats",
+        "max-bytes": !!maxBytes,
+        replicas: !!replicas
+      },
       `when copying to ${kindOf(to) === "path" ? "a folder" : "PostgreSQL"}`
     )
 })
@@ -212,7 +238,7 @@ const copy = Command.make(
   })
 ).pipe(
   describe(
-    "Copies the whole database to a new PostgreSQL schema, NATS stream or data folder, and verifies its version and digest. Stop all writers first. A URL is postgres://USER[:PASSWORD]@HOST[:PORT]/DATABASE[?schema=NAME], or nats://[USER:PASSWORD@]HOST[:PORT]/STREAM",
+    "Copies the whole database to a new PostgreSQL schema, NATS stream or data folder, and verifies its version and digest. Stop all writers first. A URL is postgres://USER[:PASSWORD]@HOST[:PORT]/DATABASE[?schema=NAME&OPTION=VALUE], or nats://[USER:PASSWORD@]HOST[:PORT]/STREAM",
     'distri engine copy --to "postgres://shop@db/shop?schema=shop"',
     "distri engine copy --from postgres://shop@db/shop --to /var/lib/shop",
     "distri engine copy --to nats://nats-1/shop",

@@ -19,11 +19,13 @@ withServer(
     const copy = `engine copy --replicas ${replicas}`
     const before = yield* startNode()
     yield* before.succeed('db add users {"_id":"before"}')
-    const [there] = yield* before.json(`${copy} --to ${url}`)
+    assert.include(yield* before.error(`${copy} --to ${url} --nats-options [`), "a JSON object")
+    // A single server could not keep the default of three replicas.
+    const [there] = yield* before.json(`engine copy --to ${url} --nats-options {"replicas":1}`)
     assert.deepStrictEqual(stateOf(there), stateOf(yield* before.stats))
     assert.include(yield* before.error(`${copy} --to ${url}`), "already holds a database")
 
-    const engine = Layer.orDie(JetStreamLog.layer({ servers: url, replicas }))
+    const engine = Layer.orDie(JetStreamLog.layer({ servers: url, replicas, syncAlways: true }))
     const moved = yield* startNode({ engine, log: undefined })
     yield* moved.succeed('db add users {"_id":"moved"}')
     // A retried barrier can take the node past the version of the copy.

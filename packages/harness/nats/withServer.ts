@@ -22,7 +22,9 @@ export const withServer = (
     return it(name, (context) => skipOrFail(context, NatsCluster.notInstalled))
   it.live(name, () =>
     NatsCluster.startSingle(settings).pipe(
-      Effect.flatMap((servers) => Effect.gen(() => test({ servers, replicas: 1 }))),
+      Effect.flatMap((servers) =>
+        Effect.gen(() => test({ servers, replicas: 1, syncAlways: true }))
+      ),
       Effect.scoped,
       Effect.provide([Logger.layer([]), SecureRandom.layerWebCrypto])
     )

@@ -2,7 +2,7 @@
  * Keeps the log of a cloud on NATS JetStream, instead of in the embedded Raft. See `docs/operating/engines.md`.
  *
  * ```ts
- * const engine = JetStreamLog.layer({ servers: "nats-1,nats-2,nats-3", stream: "shop" })
+ * const engine = JetStreamLog.layer({ servers: "nats-1,nats-2,nats-3", stream: "shop", syncAlways: true })
  * CloudNode.layer(Services, { listen: "127.0.0.1:7400", engine })
  * ```
  *
@@ -38,6 +38,10 @@ const make = Effect.fnUntraced(function* (options: JetStreamOptions) {
   const self = yield* EngineNode
   const random = yield* SecureRandom.SecureRandom
   const settings = yield* resolve(options)
+  if (options.syncAlways === undefined)
+    return yield* failWithIssue(
+      `a power loss can lose acknowledged writes unless every NATS server has "sync_interval: always", which a client cannot check. Set that, and add syncAlways: true to JetStreamLog.layer; or accept the risk with syncAlways: false`
+    )
   const connection = yield* Connection.open(settings, `distri ${self.node}`)
   const streams = yield* Streams.open(
     connection,
@@ -50,10 +54,6 @@ const make = Effect.fnUntraced(function* (options: JetStreamOptions) {
     )
   yield* Streams.checkFetch(streams).pipe(Connection.retryAtStart(settings))
   yield* Streams.checkPurge(streams)
-  if (!settings.syncAlways)
-    yield* Effect.logWarning(
-      `a power loss can lose acknowledged writes unless every NATS server has "sync_interval: always"; if they have, set the option syncAlways`
-    )
 
   const state = new LogState()
   const { leads, ...lease } = yield* Lease.start(streams, state, self)

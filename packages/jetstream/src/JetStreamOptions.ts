@@ -26,9 +26,9 @@ export interface JetStreamOptions {
    */
   readonly maxBytes?: number | undefined
   /**
-   * Set this if every server has `sync_interval: always`, which a client cannot check. If a server lacks it,
-   * a power loss can lose acknowledged writes. Default false: the node warns, and reports its durability as
-   * `os` (the page cache) instead of `disk`.
+   * Whether every server has `sync_interval: always`, which a client cannot check. A node requires this option.
+   * `false` accepts that a power loss can lose acknowledged writes, and the node reports its durability as `os` (the
+   * page cache) instead of `disk`.
    */
   readonly syncAlways?: boolean | undefined
   /** How long a starting node waits for servers that are down or electing a leader. Default 30 s. */

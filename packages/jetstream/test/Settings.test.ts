@@ -98,3 +98,10 @@ withServer("[JS1] [RL15] refuses unsafe and foreign streams", function* (options
   yield* Effect.promise(() => api.add({ name: "distri" }))
   assert.include(yield* refusal(options), "another program")
 })
+
+withServer("[JS1] a node must be told whether the servers sync each write", function* (options) {
+  const { message } = yield* Effect.flip(openEngine({ ...options, syncAlways: undefined }))
+  assert.include(message, "add syncAlways: true")
+  const { log } = yield* openEngine({ ...options, syncAlways: false })
+  assert.deepInclude(log.info, { durability: "os" })
+})

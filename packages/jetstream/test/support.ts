@@ -11,7 +11,9 @@ import * as Schedule from "effect/Schedule"
 import { JetStreamLog, type JetStreamOptions } from "../src/index.ts"
 
 export const openEngine = (options: JetStreamOptions, node = "a", cluster = "distri") =>
-  Layer.build(Layer.provide(JetStreamLog.layer(options), SecureRandom.layerWebCrypto)).pipe(
+  Layer.build(
+    Layer.provide(JetStreamLog.layer({ syncAlways: true, ...options }), SecureRandom.layerWebCrypto)
+  ).pipe(
     // Without a `CloudNode`, the address is never dialled.
     Effect.provideService(EngineNode, {
       node,

@@ -82,7 +82,7 @@ const loadTlsAndCloudKeys = (pathOrContents: string, sourceForErrors: string) =>
  * - `DISTRI_DATA`: the folder for its data, or `:memory:`. Without it or an engine, a node with collections,
  *   workers, files or backups does not start, unless `NODE_ENV` is `test`.
  * - `DISTRI_ENGINE`: a PostgreSQL URL, which selects that engine instead of a data folder. Needs `@effect/sql-pg`.
- *   The password may be in `PGPASSWORD`.
+ *   libpq's variables, such as `PGPASSWORD` and `PGSSLMODE`, supply what the URL leaves out.
  * - `DISTRI_RESTORE`: the backup that a new cloud starts from. Default: none.
  * - `DISTRI_ABANDON`: lets a node start that is behind its own backup. The refusal prints the value.
  * - `DISTRI_VOTER`: `false` for a compute-only node. With `DISTRI_SELF`, it need not be in the list.

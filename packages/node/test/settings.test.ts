@@ -193,16 +193,29 @@ it.effect("a variable that resembles one that is not set gets a warning", () =>
   Effect.gen(function* () {
     const lines: Array<string> = []
     const logger = Logger.make(({ message }) => lines.push(String(message)))
-    const misspelt = { DISTRI_DATA_DIR: "data", DISTRI_NODE: "a:1" }
+    const misspelt = { DISTRI_DATA_DIR: "data" }
     const harmless = { DISTRI_NAME: "a", DISTRI_NAMES: "a,b", DISTRI_PORT: "tcp://10.0.0.9:7400" }
     yield* Effect.provide(
       on({ ...misspelt, ...harmless })(Settings.readForNode),
       Logger.layer([logger])
     )
     assert.deepStrictEqual(lines, [
-      "Distri does not read DISTRI_DATA_DIR; did you mean DISTRI_DATA?",
-      "Distri does not read DISTRI_NODE; did you mean DISTRI_NODES?"
+      "Distri does not read DISTRI_DATA_DIR; did you mean DISTRI_DATA?"
     ])
+  })
+)
+
+it.effect("[DP3] a node refuses a misspelt variable without which it would start empty", () =>
+  Effect.gen(function* () {
+    for (const [misspelt, meant] of [
+      ["DISTRI_NODE", "DISTRI_NODES"],
+      ["DISTRI_DATABASE_URL", "DISTRI_ENGINE"],
+      ["DISTRI_RESTOER", "DISTRI_RESTORE"]
+    ] as const) {
+      const { message } = yield* Effect.flip(on({ [misspelt]: "a:1" })(Settings.readForNode))
+      assert.include(message, `does not read ${misspelt}; did you mean ${meant}?`)
+    }
+    yield* on({ DISTRI_DATABASE_URL: "a:1", DISTRI_ENGINE: "" })(Settings.readForNode)
   })
 )
 

@@ -1,5 +1,4 @@
 /** `distri engine move`: moves a running cloud to PostgreSQL. `steps.ts` has the protocol. */
-import { withPassword } from "@distri/node/internal/postgresUrl"
 import * as Command from "effect/cli/Command"
 import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
@@ -43,10 +42,7 @@ const open = Effect.fnUntraced(function* (url: string | undefined) {
     catch: (error) =>
       new UserError({ issue: `${(error as Error).message}\ninstall @distri/postgres` })
   })
-  return yield* Move.open(
-    yield* withPassword(url),
-    yield* Progress.counter("verifying", undefined, formatBytes)
-  )
+  return yield* Move.open(url, yield* Progress.counter("verifying", undefined, formatBytes))
 })
 
 const nextStep =

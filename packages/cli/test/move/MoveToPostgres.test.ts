@@ -3,6 +3,7 @@
 import { Client, Collection, Storage, StorageStats } from "@distri/core"
 import { MemoryBucket } from "@distri/core/storage/MemoryBucket"
 import { PostgresEngine } from "@distri/postgres"
+import * as Url from "@distri/postgres/internal/server/url"
 import * as Move from "@distri/postgres/internal/move"
 import { assert } from "@effect/vitest"
 import * as Effect from "effect/Effect"
@@ -155,7 +156,7 @@ test("[PG111] PGPASSWORD is the password of a URL that has none", function* ({
   yield* sql("select pg_reload_conf()")
   const node = yield* startNode()
   const url = `postgres://secret@${address}/postgres?schema=secret`
-  const withVariable = Effect.provideService(Environment, { PGPASSWORD })
+  const withVariable = Effect.provideService(Url.Environment, { PGPASSWORD })
   assert.include(yield* node.error(`engine move --to ${url}`), "password")
   for (const wrong of [url.replace("@", ":wrong@"), `${url}&password=wrong`])
     assert.include(yield* withVariable(node.error(`engine move --to ${wrong}`)), "password")
@@ -163,9 +164,9 @@ test("[PG111] PGPASSWORD is the password of a URL that has none", function* ({
   yield* withVariable(run(`engine copy --from ${url} --to ${url}2`)).pipe(
     Effect.map(({ ok, stderr }) => assert.isTrue(ok, stderr))
   )
-  const variables = { PGPASSWORD, DISTRI_ENGINE: url }
+  const variables = { DISTRI_ENGINE: url }
   const { engine } = yield* Effect.provideService(Settings.readForNode, Environment, variables)
-  yield* onNode({ engine: engine! }, createItems)
+  yield* withVariable(onNode({ engine: engine! }, createItems))
 })
 
 test("[PG108] the copy accepts writes, on the storage of the old cloud", function* (postgres) {

@@ -20,7 +20,8 @@ interface Fault {
   readonly kill: Effect.Effect<void>
 }
 
-const engineOf = ({ url }: NatsCluster) => Layer.orDie(JetStreamLog.layer({ servers: url }))
+const engineOf = ({ url }: NatsCluster) =>
+  Layer.orDie(JetStreamLog.layer({ servers: url, syncAlways: true }))
 
 rerun("jetstream", (name, test) => {
   const run = Effect.fnUntraced(function* (nats: NatsCluster, { engine, kill }: Fault) {

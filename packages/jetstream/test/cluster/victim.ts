@@ -27,6 +27,7 @@ export const makeVictim = Effect.fnUntraced(function* <A, E, R>(
   const server = Address.make(nats.servers[0]!.address)
   const relays = yield* Network.make(new Map([["nats", server]]))
   const relayed = JetStreamLog.layer({
+    syncAlways: true,
     servers: relays.routes(Network.clients).get(server)!,
     connection: { ignoreClusterUpdates: true }
   })

@@ -33,7 +33,7 @@ export const findMisspelt = Effect.fnUntraced(function* (variable: keyof typeof 
   return misspelt && `Distri does not read ${misspelt}; did you mean ${variable}?`
 })
 
-/** It is no error, because the program may read the other variable itself. */
+/** For a variable whose absence is harmless, or fails later. The program may read the other variable itself. */
 export const warnOfMisspelt = Effect.fnUntraced(function* (
   ...variables: ReadonlyArray<keyof typeof spellings>
 ) {

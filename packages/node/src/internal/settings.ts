@@ -20,9 +20,8 @@ import * as StorageLocation from "../StorageLocation.ts"
 import * as DevStorage from "./devStorage.ts"
 import { checkPath, warnOfQuotedSecrets } from "./literalValues.ts"
 import { isLoopback as isLoopbackIp } from "./loopbackOnly.ts"
-import { warnOfMisspelt } from "./misspeltVariables.ts"
+import { findMisspelt, warnOfMisspelt } from "./misspeltVariables.ts"
 import { Environment, Lookup, LocalMachine } from "./machine.ts"
-import { withPassword } from "./postgresUrl.ts"
 
 /**
  * An environment variable has a value that cannot be used. `issue` says why, and how to fix it.
@@ -69,7 +68,6 @@ export interface Settings {
 const defaultAddress = "127.0.0.1:7400"
 
 const readNodes = Effect.gen(function* () {
-  yield* warnOfMisspelt("DISTRI_NODES")
   const { DISTRI_NODES, DISTRI_SELF } = yield* Environment
   if (DISTRI_NODES === undefined) return [yield* parseSelf(DISTRI_SELF || defaultAddress)]
   const nodes = yield* orSettingError("DISTRI_NODES", Address.list(DISTRI_NODES))
@@ -78,15 +76,10 @@ const readNodes = Effect.gen(function* () {
 
 /** The settings of a node. */
 export const readForNode: Effect.Effect<Settings, SettingRefused> = Effect.gen(function* () {
-  yield* warnOfMisspelt(
-    "DISTRI_ABANDON",
-    "DISTRI_DATA",
-    "DISTRI_NAME",
-    "DISTRI_RESTORE",
-    "DISTRI_SELF"
-  )
+  yield* warnOfMisspelt("DISTRI_ABANDON", "DISTRI_DATA", "DISTRI_NAME", "DISTRI_SELF")
   const { DISTRI_ABANDON, DISTRI_NAME, DISTRI_RESTORE, DISTRI_SELF, DISTRI_UNDER_DEV } =
     yield* Environment
+  yield* refuseMisspelt
   yield* warnOfQuotedSecrets
   const data = yield* readData
   const nodes = yield* readNodes
@@ -112,6 +105,19 @@ export const readForNode: Effect.Effect<Settings, SettingRefused> = Effect.gen(f
   }
 })
 
+/** Without one of these, the node would create an empty cloud of its own (DP3). */
+const refuseMisspelt = Effect.gen(function* () {
+  for (const variable of ["DISTRI_NODES", "DISTRI_ENGINE", "DISTRI_RESTORE"] as const) {
+    const issue = yield* findMisspelt(variable)
+    const value = variable === "DISTRI_NODES" ? "" : ", which may be empty"
+    if (issue !== undefined)
+      return yield* settingError(
+        variable,
+        `${issue} To keep that variable, also set ${variable}${value}`
+      )
+  }
+})
+
 const readData: Effect.Effect<string | undefined, SettingRefused> = Effect.gen(function* () {
   const { DISTRI_DATA, DISTRI_UNDER_DEV } = yield* Environment
   const data = DISTRI_DATA?.trim()
@@ -125,7 +131,6 @@ const readData: Effect.Effect<string | undefined, SettingRefused> = Effect.gen(f
 }).pipe(Effect.mapError((issue) => settingError("DISTRI_DATA", issue)))
 
 const readEngine = Effect.fnUntraced(function* (data: string | undefined) {
-  yield* warnOfMisspelt("DISTRI_ENGINE")
   const engine = yield* engineIn("DISTRI_ENGINE")
   if (engine === undefined) return {}
   if (data === undefined) return { engine, [engineOfVariable]: engine }
@@ -162,7 +167,7 @@ const engineIn = Effect.fnUntraced(
       return yield* Effect.fail(
         "write postgres://USER:PASSWORD@HOST:PORT/DATABASE?schema=NAME without quotes, or unset it"
       )
-    return Layer.orDie((yield* loadPostgres).layer({ url: yield* withPassword(url) }))
+    return Layer.orDie((yield* loadPostgres).layer({ url }))
   },
   (effect, variable) => Effect.mapError(effect, (issue) => settingError(variable, issue))
 )
@@ -244,7 +249,7 @@ const readStorageUnderDev = Effect.fnUntraced(function* (data: string | undefine
 
 /** The settings of a client: all nodes are seeds, the addresses that it dials first. */
 export const readForClient: Effect.Effect<Pick<Settings, "seeds">, SettingRefused> = Effect.map(
-  readNodes,
+  Effect.andThen(warnOfMisspelt("DISTRI_NODES"), readNodes),
   (seeds) => ({ seeds })
 )
 

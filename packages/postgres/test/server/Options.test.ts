@@ -5,11 +5,14 @@ import { inspect } from "node:util"
 import type { PostgresOptions } from "../../src/index.ts"
 import { resolve } from "../../src/internal/server/options.ts"
 import { synchronous } from "../../src/internal/server/settings.ts"
+import { Environment } from "../../src/internal/server/url.ts"
 import { Notes } from "./support.ts"
 
 const url = "postgres://u:s3cret@db/shop"
 const pem = "-----BEGIN CERTIFICATE-----"
 const read = (text: string) => Effect.runSync(resolve({ url: Redacted.make(text) }))
+const under = (environment: Record<string, string>, options: PostgresOptions) =>
+  Effect.provideService(resolve(options), Environment, environment)
 
 it.each([
   ["postgresql://u@db:6543/shop\n", [{ name: "db", port: 6543 }]],
@@ -59,7 +62,43 @@ it("[PG10] takes the schema and the pooler from the URL, and collections as resi
   })
 })
 
+it("[PG111] takes the options of the engine from the URL", () => {
+  const query = "atomicPages=true&pooled=false&resident=a,b&history=2hours&startTimeout=3%20seconds"
+  assert.deepInclude(read(`${url}?${query}`), {
+    atomicPages: true,
+    pooled: false,
+    resident: ["a", "b"],
+    historyMs: 7_200_000,
+    startTimeoutMs: 3000
+  })
+  assert.isFalse(read(`${url}?atomicPages=false`).atomicPages)
+})
+
+it("[PG111] libpq's variables supply only what the URL and the options leave out", () => {
+  const variables = {
+    PGHOST: "localhost",
+    PGPORT: "6543",
+    PGUSER: "ada",
+    PGDATABASE: "books",
+    PGSSLMODE: "verify-ca",
+    PGSSLROOTCERT: "ca.pem"
+  }
+  const completed = Effect.runSync(under(variables, { url: "postgres://" }))
+  assert.deepStrictEqual(completed.hosts, [{ name: "localhost", port: 6543 }])
+  assert.include(completed.login, { username: "ada", database: "books" })
+  assert.include(completed.tls, { isOptional: false, verifies: true, comparesName: false })
+
+  const own = Effect.runSync(under(variables, { url: "postgres://u@db:1/shop", tls: { ca: pem } }))
+  assert.deepStrictEqual([own.variables, own.tls?.comparesName], [[], true])
+  for (const variable of ["PGSSLMODE", "PGCHANNELBINDING", "PGSERVICE", "PGSSLCRL"]) {
+    const { message } = Effect.runSync(Effect.flip(under({ [variable]: "required" }, { url })))
+    assert.match(message, new RegExp(`^${variable} `))
+  }
+})
+
 it.each<[unknown, string]>([
+  [{ url: `${url}?history=soon` }, "a finite duration"],
+  [{ url: `${url}?atomicPages=true`, atomicPages: false }, "atomicPages contradicts the url"],
   ["postgres://:s3cret@d", "needs { url"],
   [{}, "needs { url"],
   [{ url: "mysql://u:s3cret@db/shop" }, "is not of the form"],

@@ -111,7 +111,7 @@ long(test)(
 long(test)(
   "[PG10] connects by a Unix socket, and passes options on",
   function* ({ postgres: { address, folder } }) {
-    const url = `postgres://distri@/postgres?host=${folder}&port=${address.split(":")[1]}&options=-c%20work_mem%3D7MB`
+    const url = `postgres://distri@/postgres?schema=socket&host=${folder}&port=${address.split(":")[1]}&options=-c%20work_mem%3D7MB`
     const [row] = yield* (yield* open(url)).query({ sql: "show work_mem" })
     assert.deepStrictEqual(row, { work_mem: "7MB" })
   }
@@ -350,7 +350,7 @@ describe.concurrent("failures", { tags: "long" }, () => {
 })
 
 long(test)(
-  "a new cloud warns if another schema of its database has a cloud",
+  "[PG13] beside another cloud in its database, a new cloud must name its schema, and warns",
   function* ({ postgres }) {
     yield* postgres.sql("create database typos")
     const url = `postgres://distri@${postgres.address}/typos`
@@ -365,7 +365,9 @@ long(test)(
     yield* (yield* connect(url)).query("create table public.cloud (name text)")
     assert.match(yield* logOf("?schema=shop"), /^Info: the schema shop had no tables/)
     assert.match(yield* logOf("?schema=shpo"), /^Warn: the schema shpo .* another schema: shop\. /)
-    assert.match(yield* logOf(""), /^Warn: .* another schema: shop, shpo\. /)
+    assert.match(yield* refusal(url), /no schema is named, .* tables in: shop, shpo\. /)
+    assert.match(yield* logOf("?schema=distri"), /^Warn: .* another schema: shop, shpo\. /)
+    assert.isEmpty(yield* logOf(""))
     assert.isEmpty(yield* logOf("?schema=shop"))
   }
 )

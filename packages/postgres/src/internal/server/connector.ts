@@ -86,7 +86,7 @@ export const make = (config: Config) => {
 /** Creates or checks the tables. Waits for a server that is down, and fails at once for what will not pass (PG11). */
 export const start = (
   { connect, title }: Connector,
-  { name, startTimeoutMs }: Config,
+  { isNamed, name, startTimeoutMs, variables }: Config,
   cluster: string,
   beforeEmptyStart: Effect.Effect<void> = Effect.void
 ) => {
@@ -96,7 +96,7 @@ export const start = (
     yield* inTime(Copies.check(connection, name))
     if (yield* inTime(Schema.isEmpty(connection, name))) {
       yield* beforeEmptyStart
-      yield* inTime(Schema.create(connection, name, cluster))
+      yield* inTime(Schema.create(connection, name, cluster, isNamed))
     }
     return yield* inTime(open(connection))
   })
@@ -111,7 +111,11 @@ export const start = (
     hasWarned = true
     return Effect.logWarning(`waiting up to ${startTimeoutMs / 1000} s for ${title()}: ${issue}`)
   }
-  return Effect.scoped(Effect.flatMap(connect, prepare)).pipe(
+  const noteVariables =
+    variables.length === 0
+      ? Effect.void
+      : Effect.logInfo(`the url of PostgreSQL is completed by ${variables.join(", ")}`)
+  const started = Effect.scoped(Effect.flatMap(connect, prepare)).pipe(
     Effect.tapError(warnOnce),
     Effect.retry({
       while: ({ mayPass }) => mayPass,
@@ -122,4 +126,5 @@ export const start = (
       return new PostgresError({ issue: `${title()} cannot be used${waited}: ${issue}` })
     })
   )
+  return Effect.andThen(noteVariables, started)
 }

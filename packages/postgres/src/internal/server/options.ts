@@ -55,28 +55,30 @@ const findIssue = Options.issueFinder<PostgresOptions>(
 
 const isWithin = (value: number, from: number, below: number) => value >= from && value < below
 
-export const resolve = Effect.fnUntraced(function* (options: PostgresOptions) {
+export const resolve = Effect.fnUntraced(function* (given: PostgresOptions) {
   const noUrl = refuse(
     'PostgresEngine.layer needs { url: "postgres://USER:PASSWORD@HOST/DATABASE" }'
   )
-  if (!Predicate.isObject(options as unknown)) return yield* noUrl
-  const issue = findIssue(options)
-  if (issue !== undefined) return yield* refuse(issue)
-  const url = reveal(options.url)
+  if (!Predicate.isObject(given as unknown)) return yield* noUrl
+  yield* check(given)
+  const url = reveal(given.url)
   if (typeof url !== "string") return yield* noUrl
-  const { hosts, parameters } = yield* Url.parse(url)
+  const { hosts, parameters, variables } = yield* Url.parse(url, given.tls !== undefined)
+  const options = yield* Effect.tap(withOptionsOf(parameters, given), check)
 
-  const name = (yield* either("schema", options.schema, parameters.schema)) ?? "distri"
+  const name = options.schema ?? "distri"
   if (!/^(?!pg_)[a-z][a-z0-9_]{0,40}$/.test(name))
     return yield* refuse(
       "the name of the schema must be a small letter, then up to 40 small letters, digits or _, and cannot begin with pg_"
     )
-  const { connect_timeout: seconds = 5, password, pgbouncer } = parameters
-  const isPgBouncer = pgbouncer === undefined ? undefined : pgbouncer === "true"
+  const { connect_timeout: seconds = 5, password } = parameters
   return {
     hosts,
     /** Of the schema. */
     name,
+    isNamed: options.schema !== undefined,
+    /** The names of the environment variables that complete the URL. */
+    variables,
     login: {
       username: parameters.user,
       password: password === undefined ? undefined : Redacted.make(password),
@@ -86,7 +88,7 @@ export const resolve = Effect.fnUntraced(function* (options: PostgresOptions) {
       connectTimeout: Number(seconds) * 1000
     },
     tls: yield* tlsOf(options, parameters, hosts),
-    pooled: yield* either("pooled", options.pooled, isPgBouncer),
+    pooled: options.pooled,
     atomicPages: options.atomicPages === true,
     resident: (options.resident ?? []).map(nameOf),
     historyMs: millisOf(options.history ?? "1 hour"),
@@ -94,10 +96,31 @@ export const resolve = Effect.fnUntraced(function* (options: PostgresOptions) {
   }
 })
 
-const either = <A>(name: string, option: A | undefined, parameter: A | undefined) =>
-  parameter === undefined || (option ?? parameter) === parameter
-    ? Effect.succeed(option ?? parameter)
-    : refuse(`the option ${name} contradicts the url; remove one of the two`)
+const check = (options: PostgresOptions) => {
+  const issue = findIssue(options)
+  return issue === undefined ? Effect.void : refuse(issue)
+}
+
+const toBoolean = (text: string | undefined) => text && text === "true"
+
+/** A duration in a URL needs no space: `history=2hours`. */
+const toDuration = (text: string | undefined) => text?.replace(/^([\d.]+)\+?(?=[a-z])/, "$1 ")
+
+const withOptionsOf = (parameters: Url.Parameters, options: PostgresOptions) => {
+  const ofUrl = Object.entries({
+    schema: parameters.schema,
+    pooled: toBoolean(parameters.pooled ?? parameters.pgbouncer),
+    atomicPages: toBoolean(parameters.atomicPages),
+    resident: parameters.resident?.split(","),
+    history: toDuration(parameters.history),
+    startTimeout: toDuration(parameters.startTimeout)
+  }).filter(([, value]) => value !== undefined)
+  const [contradicted] =
+    ofUrl.find(([name, value]) => (options[name as keyof PostgresOptions] ?? value) !== value) ?? []
+  return contradicted === undefined
+    ? Effect.succeed<PostgresOptions>({ ...options, ...Object.fromEntries(ofUrl) })
+    : refuse(`the option ${contradicted} contradicts the url; remove one of the two`)
+}
 
 const isLocal = (host: Url.Host) =>
   Url.isUnixSocket(host) || Address.isLoopback(Url.addressOf(host) as Address.Address)

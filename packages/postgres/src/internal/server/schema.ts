@@ -55,17 +55,22 @@ export const isEmpty = (connection: Connection, name: string) =>
 export const create = Effect.fnUntraced(function* (
   connection: Connection,
   name: string,
-  cluster: string
+  cluster: string,
+  isNamed: boolean
 ) {
+  const others = yield* queryJson<ReadonlyArray<string>>(connection, otherCloudsSql, name)
+  const listed = `${others.slice(0, 10).join(", ")}${others.length > 10 ? ", and more" : ""}`
+  // Several clouds may share a database, but a url without a schema has probably lost its parameter.
+  if (others.length > 0 && !isNamed)
+    return yield* refused(
+      `no schema is named, and this database has Distri's tables in: ${listed}. Add ?schema=NAME to the url, or for a new cloud ?schema=${name}`
+    )
   if (!(yield* fillIfEmpty(connection, name, Tables.create(name, cluster)))) return
   const isNew = `the schema ${name} had no tables, so this is a new cloud`
-  // Several clouds may share a database, so another one is no reason to refuse.
-  const others = yield* queryJson<ReadonlyArray<string>>(connection, otherCloudsSql, name)
   if (others.length === 0)
     return yield* Effect.logInfo(
       `${isNew}; if it should have data, check the url and the option schema`
     )
-  const listed = `${others.slice(0, 10).join(", ")}${others.length > 10 ? ", and more" : ""}`
   yield* Effect.logWarning(
     `${isNew}, but this database has Distri's tables in another schema: ${listed}. If this node should use that data, stop it, and correct ?schema=NAME in DISTRI_ENGINE, or the option schema`
   )

@@ -47,7 +47,7 @@ const issueOf = (settings: Settings, { atomicPages }: Config): string | undefine
     if (settings[name] === "off")
       return `${name} is off, so a crash can lose acknowledged writes; turn it on`
   if (settings.full_page_writes === "off" && !atomicPages)
-    return "full_page_writes is off, so a power loss can corrupt the tables; turn it on, or if the storage never tears a page, set the option atomicPages"
+    return "full_page_writes is off, so a power loss can corrupt the tables; turn it on, or if the storage never tears a page, add the parameter atomicPages=true to the url"
   return undefined
 }
 
