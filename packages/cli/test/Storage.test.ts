@@ -35,12 +35,9 @@ long(it.live)(
       yield* succeed(`${restore}/b`)
       yield* (yield* startNode({ data: `${folder}/b` })).succeed("db get users ada")
 
-      const empty = yield* startNode({
-        backup,
-        storage: FolderStorage.layer(storage),
-        database: "nodes"
-      })
-      yield* Effect.repeat(empty.text("nodes"), { until: (text) => text.includes("lost its data") })
+      const beside = startNode({ backup, storage: FolderStorage.layer(storage) })
+      assert.include(String(yield* Effect.flip(Effect.sandbox(beside))), "not start an empty cloud")
+      const empty = yield* startNode({ database: "nodes" })
       yield* empty.succeed(`restore ${storage} --all --drop`)
       yield* empty.succeed("db get users ada")
       writeFileSync(listed[0].file, "")
