@@ -8,7 +8,7 @@ import * as Arr from "effect/Array"
 import * as Parts from "../rpc/codec/Parts.ts"
 import { makeInvoke } from "../rpc/internal/invoke.ts"
 import { withoutSlip } from "../rpc/internal/results.ts"
-import { makeLossWarning, toSchemaViolation } from "../rpc/internal/schemaViolations.ts"
+import { makeLossCheck, toSchemaViolation } from "../rpc/internal/schemaViolations.ts"
 import { streamOf } from "../rpc/internal/streamHandler.ts"
 import { CurrentRequest, shownToCaller } from "../rpc/RequestContext.ts"
 import type * as Service from "../rpc/Service.ts"
@@ -29,8 +29,8 @@ export const makeEncodedHandler = (
   const decodePayload = makePayloadDecoder(service)
   const parts = Parts.of(service)
   const invoke = makeInvoke(service, withoutWrappers(service, registration))
-  const warnOfLoss = makeLossWarning(service._tag, parts.success)
-  const warnOfItemLoss = makeLossWarning(service._tag, Schema.Array(parts.output ?? Schema.Never))
+  const checkLoss = makeLossCheck(parts.success)
+  const checkItemLoss = makeLossCheck(Schema.Array(parts.output ?? Schema.Never))
   const orViolation = (schema: "success" | "error", value: unknown) =>
     Effect.catch((issue: unknown) => Effect.die(toSchemaViolation(service, schema, value)(issue)))
 
@@ -42,7 +42,7 @@ export const makeEncodedHandler = (
 
   const sendParts = (items: ReadonlyArray<unknown>, itemsMax: number): Effect.Effect<unknown> =>
     Effect.forEach(Arr.chunksOf(items, itemsMax), (part) =>
-      Effect.andThen(warnOfItemLoss(part), output!.encode(part)).pipe(
+      Effect.andThen(checkItemLoss(part), output!.encode(part)).pipe(
         orViolation("success", part[0]),
         Effect.flatMap((bytes) =>
           bytes.length > bytesMax && part.length > 1
@@ -63,7 +63,7 @@ export const makeEncodedHandler = (
   return (body) =>
     Effect.matchEffect(withoutSlip(service, "the handler", run(body)), {
       onSuccess: (value) =>
-        Effect.andThen(warnOfLoss(value), success.encode(value)).pipe(
+        Effect.andThen(checkLoss(value), success.encode(value)).pipe(
           orViolation("success", value),
           Effect.map((bytes): Outcome => ({ _tag: "Succeeded", bytes: withinLimit(bytes) }))
         ),

@@ -161,19 +161,20 @@ simulated.each(asked)("a client that is asked for %s says what to do", ([, ask, 
   }).pipe(Effect.scoped, Effect.provide(Base))
 )
 
-simulated("a result that JSON encodes only in part is sent, and logged once", () =>
+simulated("[SC6] a result that JSON would encode only in part fails its call", () =>
   Effect.gen(function* () {
     const lines: Array<string> = []
-    const logger = Logger.make(({ message }) => void lines.push(String(message)))
+    const logger = Logger.make(
+      ({ cause, message }) => void lines.push(`${message} ${Cause.pretty(cause)}`)
+    )
     const Node = CloudNode.layer(RpcGroup.make(Whatever), { listen }).pipe(
       Layer.provide(Whatever.toLayer(() => Effect.succeed({ a: 1, b: new Map([[1, 2]]) })))
     )
     yield* Effect.provide(Layer.build(Node), Logger.layer([logger]))
     const client = yield* startClient([7401])
     for (const _ of [1, 2])
-      assert.deepStrictEqual(yield* client.call(Whatever, null), { a: 1, b: {} })
-    assert.lengthOf(lines, 1)
-    assert.include(lines[0], 'JSON would lose a Map; send Object.fromEntries(map)\n  at ["b"]')
+      assert.strictEqual((yield* Effect.flip(client.call(Whatever, null)))._tag, "ServiceFailed")
+    assert.match(lines[0]!, /JSON would lose a Map; send Object.fromEntries\(map\)\s+at \["b"\]/)
   }).pipe(Effect.scoped, Effect.provide(Base))
 )
 

@@ -1,8 +1,7 @@
 /** Reports the results of a handler that its schemas reject, or cannot encode in full. */
-import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
 import type * as Schema from "effect/Schema"
-import { isSuccessExit } from "../codec/bodies.ts"
-import { type LossCheck, lossCheckOf, noLossCheck } from "../codec/jsonLoss.ts"
+import { type LossCheck, lossCheckOf } from "../codec/jsonLoss.ts"
 import type * as Service from "../Service.ts"
 import { errorAtHandler } from "./handlerPlace.ts"
 
@@ -20,20 +19,8 @@ export const toSchemaViolation =
       : errorAtHandler(service, message)
   }
 
-/** Logs a warning the first time that JSON encoding drops part of a result. The result is still sent. */
-export const makeLossWarning = (serviceName: string, schema: Schema.Top) => {
+/** Fails for a result of which JSON would drop a part (SC6). A handler may still return nothing. */
+export const makeLossCheck = (schema: Schema.Top): LossCheck => {
   let check: LossCheck | undefined
-  return (value: unknown): Effect.Effect<unknown> => {
-    check ??= lossCheckOf(schema)
-    const checked = check(value)
-    if (isSuccessExit(checked)) return checked
-    return checked.pipe(
-      Effect.catch(({ message }) => {
-        check = noLossCheck
-        return Effect.logWarning(
-          `part of the result of ${serviceName} is lost in encoding: ${message}`
-        )
-      })
-    )
-  }
+  return (value) => (value === undefined ? Exit.void : (check ??= lossCheckOf(schema))(value))
 }
