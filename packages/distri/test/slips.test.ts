@@ -44,8 +44,7 @@ const wrong = Wrong.toLayer(function* () {
   const ids = ["a", "b"]
   ids.forEach((id) => db(Notes).delete(id)) // the handler of Wrong calls db(notes).delete
   ids.map((id) => Added.publish(id)) // the handler of Wrong calls Added.publish
-  yield* Added.publish("b")
-  yield* mail("b")
+  yield* db(Notes).add({ _id: "wrong" })
 })
 
 const workers = Layer.mergeAll(
@@ -58,11 +57,12 @@ const workers = Layer.mergeAll(
     yield* transact("note", function* () {
       db(Notes).add({}) // the block "note" calls db(notes).add
       yield* Effect.void
-    })
+    }).pipe(Effect.catchCause(Effect.logError))
   })
 )
 
 const right = Right.toLayer(function* () {
+  yield* Effect.all([Added.publish("b"), mail("b")])
   const invalid = Effect.fail("invalid")
   yield* Effect.ignore(Effect.andThen(invalid, db(Notes).add({})))
   yield* Effect.when(db(Notes).add({}), Effect.succeed(false))
@@ -87,31 +87,37 @@ const makeLog = () => {
 
 const listen = "127.0.0.1:7401"
 
-long(simulated)("[FN48] warns once of each write that lacks its yield*, and of no other", () =>
-  Effect.gen(function* () {
-    const log = makeLog()
-    yield* workers.pipe(
-      Layer.provideMerge(ClusterDistri.layer()),
-      Layer.provideMerge(CloudNode.layer(RpcGroup.make(Wrong, Right), { listen })),
-      Layer.provide([wrong, right]),
-      Layer.provide(DroppedWrites.layer((path) => readFileSync(path, "utf8"))),
-      Layer.provide(log.layer),
-      Layer.build
-    )
-    const client = yield* startClient([7401])
-    for (const service of [Right, Wrong, Wrong]) yield* client.call(service, undefined)
-    yield* Effect.sleep("2 seconds")
-    const expected = source.flatMap((line, at) => {
-      const slip = /\) \/\/ (the .*)/.exec(line)?.[1]
-      return slip ? `${slip} without yield* at ${placeOfLine(at)}` : []
-    })
-    const warnings = log.about("without yield*")
-    assert.sameMembers(
-      warnings.map((line) => line.split(", so it has no effect; ")[0]),
-      expected
-    )
-    assert.lengthOf(log.about("write a for loop"), 2)
-  }).pipe(Effect.scoped, Effect.provide(Base))
+long(simulated)(
+  "[FN48] a handler fails for each write that lacks its yield*, and for no other",
+  () =>
+    Effect.gen(function* () {
+      const log = makeLog()
+      yield* workers.pipe(
+        Layer.provideMerge(ClusterDistri.layer()),
+        Layer.provideMerge(CloudNode.layer(RpcGroup.make(Wrong, Right), { listen })),
+        Layer.provide([wrong, right]),
+        Layer.provide(DroppedWrites.layer((path) => readFileSync(path, "utf8"))),
+        Layer.provide(log.layer),
+        Layer.build
+      )
+      const client = yield* startClient([7401])
+      yield* client.call(Right, undefined)
+      for (const _ of [1, 2])
+        assert.strictEqual(
+          (yield* Effect.flip(client.call(Wrong, undefined)))._tag,
+          "ServiceFailed"
+        )
+      assert.strictEqual(yield* client.documents.count("notes", { _id: "wrong" }), 0)
+      yield* Effect.sleep("2 seconds")
+      const expected = source.flatMap((line, at) => {
+        const slip = /\) \/\/ (the .*)/.exec(line)?.[1]
+        return slip ? `${slip} without yield* at ${placeOfLine(at)}` : []
+      })
+      const text = log.about("without yield*").join("\n")
+      const reported = text.match(/the (handler|consumer|block) [^:\n]* without yield\* at \S+\d/g)
+      assert.sameMembers([...new Set(reported)], expected)
+      assert.include(text, "write a for loop")
+    }).pipe(Effect.scoped, Effect.provide(Base))
 )
 
 const afterAwait = async () => {
@@ -136,11 +142,11 @@ it.live.each([
   })
 )
 
-it.live("[FN48] TestCloud warns too, and fails no call", () =>
+it.live("[FN48] TestCloud fails such a call too", () =>
   Effect.gen(function* () {
     const log = makeLog()
     const handler = Wrong.toLayer(() => Effect.sync(() => void db(Notes).add({})))
-    yield* Client.use((client) => client.call(Wrong, undefined)).pipe(
+    yield* Client.use((client) => Effect.flip(client.call(Wrong, undefined))).pipe(
       Effect.provide(Layer.provide(TestCloud.layer([Wrong], handler), log.layer))
     )
     yield* Effect.yieldNow

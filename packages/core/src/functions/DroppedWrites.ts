@@ -1,11 +1,11 @@
 /**
- * Warns of a write whose `yield*` a program has forgotten, when it is called (FN48). `distri dev` and `TestCloud`
- * use it. It takes a stack trace for each write, so production does not.
+ * Fails the handler that has forgotten the `yield*` of a write (FN48). `distri dev` and `TestCloud` use it. It takes a
+ * stack trace for each write, so production does not. A write outside the handlers that `Witness` shows is only logged.
  *
  * The source at the call says whether the effect is dropped (`pure/fateOfCall.ts`). So neither the outcome of the
  * handler counts, nor the branch that it takes.
  */
-import type * as Context from "effect/Context"
+import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Layer from "effect/Layer"
@@ -21,7 +21,7 @@ export const layer = (read: (path: string) => string): Layer.Layer<never> =>
     Witness,
     Effect.gen(function* () {
       const handlers = new WeakMap<object, string>()
-      const write = warnOfDropped(makeFates(read), handlers, yield* Effect.context<never>())
+      const write = watchWrites(makeFates(read), handlers, yield* Effect.context<never>())
       yield* Effect.acquireRelease(
         Effect.sync(() => outsideFibers.add(write)),
         () => Effect.sync(() => outsideFibers.delete(write))
@@ -33,15 +33,31 @@ export const layer = (read: (path: string) => string): Layer.Layer<never> =>
           // A later one is a rule or a nested query.
           const fiber = Fiber.getCurrent()!
           if (!handlers.has(fiber)) handlers.set(fiber, name)
-          return call(...args)
+          const drops = new Map<string, Drop>()
+          const run = Effect.suspend(() => call(...args))
+          return Effect.tap(Effect.provideService(run, Drops, drops), () => {
+            const texts = [...drops.values()].flatMap(({ hasRun, text }) => (hasRun ? [] : text))
+            return texts.length === 0 ? Effect.void : Effect.die(new TypeError(texts.join("\n")))
+          })
         }
       }
     })
   )
 
+/** `hasRun`: the source was misread, or has changed since it was loaded. */
+interface Drop {
+  readonly text: string
+  hasRun: boolean
+}
+
+/** Those of the running handler, by their line. */
+const Drops = Context.Reference<Map<string, Drop> | undefined>("@distri/core/functions/Drops", {
+  defaultValue: () => undefined
+})
+
 type FateAt = (site: CallSite) => Fate
 
-const warnOfDropped = (
+const watchWrites = (
   fateAt: FateAt,
   handlers: WeakMap<object, string>,
   context: Context.Context<never>
@@ -51,20 +67,22 @@ const warnOfDropped = (
     const sites = callSitesOf(trace).slice(1)
     const site = findDrop(sites, fateAt)
     if (site === undefined) return effect
-    // The file has the version of the program in its query.
-    const key = `${site.file}:${site.line}`
-    if (reported.has(key)) return effect
-    reported.add(key)
     const fiber = Fiber.getCurrent()
     const service = fiber?.getRef(CurrentRequest).service
     const who = service ? `the handler of ${service}` : fiber && handlers.get(fiber)
     const text = `${who ?? "the program"} calls ${name} without yield* at ${placeOf(site)}, so it has no effect; ${cureOf(sites)}`
-    // The source may have been misread, or have changed since it was loaded.
-    let hasRun = false
-    const warn = Effect.suspend(() => (hasRun ? Effect.void : Effect.logWarning(text)))
-    Effect.runForkWith(context)(Effect.andThen(Effect.yieldNow, warn))
+    const drop = { text, hasRun: false }
+    const drops = fiber?.getRef(Drops)
+    // The file has the version of the program in its query.
+    const key = `${site.file}:${site.line}`
+    if (drops !== undefined) drops.set(key, drops.get(key) ?? drop)
+    else if (!reported.has(key)) {
+      reported.add(key)
+      const log = Effect.suspend(() => (drop.hasRun ? Effect.void : Effect.logError(text)))
+      Effect.runForkWith(context)(Effect.andThen(Effect.yieldNow, log))
+    }
     return Effect.suspend(() => {
-      hasRun = true
+      drop.hasRun = true
       return effect
     })
   }
