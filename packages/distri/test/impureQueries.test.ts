@@ -5,6 +5,7 @@ import { DistriNode } from "@distri/node"
 import { Sim } from "@distri/simulation"
 import { assert, it } from "@effect/vitest"
 import {
+  Cause,
   Clock,
   Console,
   DateTime,
@@ -84,44 +85,68 @@ const handlers = Layer.mergeAll(
     )
   )
 )
-const app = (options: CloudNodeOptions) =>
-  Layer.provide(CloudNode.layer(RpcGroup.make(Add, Pure, ...impure), options), handlers)
+const appOf = (queries: typeof impure) => (options: CloudNodeOptions) =>
+  Layer.provide(CloudNode.layer(RpcGroup.make(Add, Pure, ...queries), options), handlers)
+/** The query that only measures a duration. */
+const Timed = impure[causes.findIndex(([cause]) => cause === "performance.now()")]!
 
 const assertReports = (lines: ReadonlyArray<string>) => {
   const reports = lines.filter((line) => line.includes("the query "))
   assert.sameMembers(
-    reports.map((line) =>
-      /the query (.*) at (.*):\d+\. .* in the payload/.exec(line)?.slice(1).join(" in ")
-    ),
+    [
+      ...new Set(
+        reports.map((line) =>
+          /the query (.*) at (.*):\d+\. .* in the payload/.exec(line)?.slice(1).join(" in ")
+        )
+      )
+    ],
     causes.map(([cause], at) => `Impure${at} calls ${cause} in ${import.meta.filename}`)
   )
 }
 
 long(simulated)(
-  "[FN64] a node warns once of each query that reads the time or random numbers, and of no other",
+  "[FN64] a node fails each query that reads the time or random numbers, and no other",
   () =>
     Effect.gen(function* () {
       const lines: Array<string> = []
-      yield* app({ listen: "127.0.0.1:7401" }).pipe(
+      yield* appOf(impure)({ listen: "127.0.0.1:7401" }).pipe(
         Layer.provide(warnOfImpureQueries),
-        Layer.provide(Logger.layer([Logger.make(({ message }) => lines.push(String(message)))])),
+        Layer.provide(
+          Logger.layer([
+            Logger.make(({ cause, message }) => lines.push(`${message} ${Cause.pretty(cause)}`))
+          ])
+        ),
         Layer.build
       )
       const client = yield* startClient([7401])
       yield* client.call(Add, undefined)
-      for (const query of [Pure, ...impure]) yield* Stream.runHead(client.live!(query, undefined))
-      assertReports(lines)
-      for (const query of [Pure, ...impure]) yield* client.call(query, undefined)
+      for (const query of [Pure, ...impure])
+        for (const run of [
+          Stream.runHead(client.live!(query, undefined)),
+          client.call(query, undefined)
+        ])
+          assert.strictEqual(
+            yield* Effect.isSuccess(run),
+            query === Pure || query === Timed,
+            query._tag
+          )
       assertReports(lines)
     }).pipe(Effect.scoped, Effect.provide(Base))
 )
 
-long(it.effect)("[FN64] a check warns once of each such query, and passes", () =>
+long(it.effect)("[FN64] a check fails for such a query, and only warns of a duration", () =>
   Effect.gen(function* () {
     const lines: Array<string> = []
     const console = { ...globalThis.console, log: (line: string) => lines.push(line) }
-    yield* Effect.provideService(Sim.check(app, { seeds: 2 }), Console.Console, console)
-    assertReports(lines)
+    const check = (query: typeof Timed) =>
+      Effect.provideService(Sim.check(appOf([query]), { seeds: 2 }), Console.Console, console)
+    yield* check(Timed)
+    assert.lengthOf(
+      lines.filter((line) => line.includes("calls performance.now()")),
+      1
+    )
+    const cause = yield* Effect.flip(Effect.sandbox(check(impure[0]!)))
+    assert.include([Cause.pretty(cause), ...lines].join(), "the query Impure0 calls Date.now()")
   })
 )
 

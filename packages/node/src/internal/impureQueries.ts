@@ -1,4 +1,4 @@
-/** Logs a warning for each query that reads the time or random numbers (FN64). Only `distri dev` uses it. */
+/** Fails, or warns of, each query that reads the time or random numbers (FN64). Only `distri dev` uses it. */
 import * as ImpureQueries from "@distri/core/functions/queries/ImpureQueries"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"

@@ -1,5 +1,5 @@
 /**
- * Reports a query that reads the platform's clock or random numbers, because its live results become stale (FN64).
+ * Fails a query that reads the platform's clock or random numbers, because its live results become stale (FN64).
  * Effect's `Clock` and `Random` are defects in a query (`timeless.ts`), but globals such as `Date.now` bypass them.
  *
  * `distri dev` and the simulator wrap these globals; production nodes do not. The current fiber identifies the query,
@@ -18,26 +18,35 @@ import { WatchQuery } from "./timeless.ts"
 type Kind = "time" | "random"
 
 const advice: Record<Kind, string> = {
-  time: "A live query does not rerun when time passes, so its result becomes stale. Pass a rounded time in the payload, or let documents expire",
+  time: "A live query does not rerun when time passes, so its result becomes stale. Pass a rounded time in the payload, or let documents expire. To measure a duration, use performance.now()",
   random:
     "Its result then differs between runs on the same data. Pass a seed in the payload, or store the random value in a mutation"
 }
 
-/** Provide it to a node. It calls `report` at most once for each query. Requires `watchGlobals`. @internal */
+/** These read the time only to return it. Another package may need it for a cache or a metric. */
+const passesOn = /^(effect|dayjs|luxon|moment(-timezone)?|date-fns(-tz)?|uuid|nanoid)$/
+
+/**
+ * Provide it to a node. A call throws, unless its value may well stay out of the result: then `report` gets it, once for
+ * each query and function. Requires `watchGlobals`.
+ *
+ * @internal
+ */
 export const layer = (report: (query: string, text: string) => void): Layer.Layer<never> =>
   Layer.sync(WatchQuery, () => {
     const reported = new Set<string>()
     return (context, query) => {
       const onCall = (name: string, kind: Kind) => {
-        if (reported.has(query)) return
+        if (reported.has(name + query)) return
         const call = findApplicationCall(currentCallSites())
         if (call === undefined) return
-        reported.add(query)
-        const through = call.library === undefined ? "" : ` through ${call.library}`
-        report(
-          query,
-          `the query ${query} calls ${name}${through} at ${placeOf(call.site)}. ${advice[kind]}`
-        )
+        const { library, site } = call
+        const through = library === undefined ? "" : ` through ${library}`
+        const text = `the query ${query} calls ${name}${through} at ${placeOf(site)}. ${advice[kind]}`
+        if (name !== "performance.now()" && (library === undefined || passesOn.test(library)))
+          throw new Error(text)
+        reported.add(name + query)
+        report(query, text)
       }
       const clock = watchClock(Context.get(context, Clock.Clock))
       // A schema's default may read the clock (DB70).
