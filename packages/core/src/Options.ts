@@ -98,7 +98,9 @@ export const issueFinder = <T>(
     if (options === undefined || options === null) return undefined
     if (typeof options !== "object" || Array.isArray(options)) {
       const expected = `${place} takes its ${noun}s as an object`
-      if (typeof options !== "number") return `${expected}, and not as ${show(options)}; ${listed}`
+      // A number may be meant as the limit.
+      if (typeof options !== "number" || finders.has("limit"))
+        return `${expected}, and not as ${show(options)}; ${listed}`
       // `Effect.forEach(ids, users.get)` passes an index.
       return finders.size === 0
         ? undefined

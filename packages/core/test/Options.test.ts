@@ -73,3 +73,8 @@ it("[OP2] takes undefined for the default", () => {
     b: 0
   })
 })
+
+it("[OP1] a number in the place of options that have a limit is refused", () => {
+  const check = Options.checker<{}>("read", { limit: true })
+  assert.throws(() => check(10 as never), "as an object, and not as 10; it has limit")
+})
