@@ -47,6 +47,29 @@ test("[UI6] mutations of any size that waited offline keep their order", functio
   assert.deepEqual(yield* lines, byAda)
 })
 
+test("[UI23] a tab asks before it closes, for as long as a mutation is pending", function* () {
+  const { browser, connect } = yield* start
+  const tab = new EventTarget()
+  const globals = {
+    addEventListener: tab.addEventListener.bind(tab),
+    removeEventListener: tab.removeEventListener.bind(tab)
+  }
+  const asks = () => !tab.dispatchEvent(new Event("beforeunload", { cancelable: true }))
+  const { say } = yield* connect({ token: "ada" })
+  yield* Effect.acquireRelease(
+    Effect.sync(() => Object.assign(globalThis, globals)),
+    () =>
+      Effect.sync(() => Object.keys(globals).map((it) => Reflect.deleteProperty(globalThis, it)))
+  )
+  yield* browser.goOffline
+  assert.isFalse(asks())
+  const call = yield* say("queued")
+  assert.isTrue(asks())
+  browser.isOnline = true
+  yield* call
+  assert.isFalse(asks())
+})
+
 test("[UI6] a slow mutation holds up the next, but no other service, and none without `ordered`", function* () {
   const { connect, gate, lines } = yield* start
   const [ada, bob] = [

@@ -111,3 +111,21 @@ long(test)(
     leave()
   }
 )
+
+test("[UI23] a tab asks before it closes, from a write's call until its outcome", function* ({
+  add
+}) {
+  const listeners = new Set<unknown>()
+  const globals = {
+    addEventListener: (_: string, listener: unknown) => listeners.add(listener),
+    removeEventListener: (_: string, listener: unknown) => listeners.delete(listener)
+  }
+  Object.assign(globalThis, globals)
+  const calls = [add(1), add(10)]
+  const pending = listeners.size
+  yield* Effect.ensuring(
+    Effect.all(calls),
+    Effect.sync(() => Object.keys(globals).map((it) => Reflect.deleteProperty(globalThis, it)))
+  )
+  assert.deepStrictEqual([pending, listeners.size], [2, 0])
+})

@@ -1,4 +1,5 @@
 /** The live results, optimistic writes and connection of one login. `pure/Overlay.ts` has the rules. */
+import { askBeforeUnload } from "@distri/core/client/askBeforeUnload"
 import type { CallOptions } from "@distri/core/client/Client"
 import type { LightClient } from "@distri/core/client/LightClient"
 import { countdown, timeoutOf } from "@distri/core/client/timeouts"
@@ -152,10 +153,13 @@ export class Store {
     const asCaller = this.#pin()
     const [turn, shown] = [Deferred.makeUnsafe<void>(), Deferred.makeUnsafe<void>()]
     const write = { updates, isMutation: kind === "mutation", turn, shown }
+    // The client does not know of a write that waits for its turn here.
+    const stopAsking = repeat === "keyed" ? askBeforeUnload() : undefined
     let isSettled = false
     const settle = (exit: Exit.Exit<unknown, unknown>) => {
       if (!isSettled) this.#settle(write, Exit.isSuccess(exit) || isUnknownOutcome(errorOf(exit)))
       isSettled = true
+      stopAsking?.()
     }
     const send = Effect.fnUntraced(function* (client: PageClient) {
       const { leftMs, within } = yield* countdown(service._tag, options?.timeout)

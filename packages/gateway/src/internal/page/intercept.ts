@@ -1,4 +1,5 @@
 /** Gives each call of a page the claim of its user, and each mutation its position. */
+import { askBeforeUnload } from "@distri/core/client/askBeforeUnload"
 import type { CallSpec, RunCall } from "@distri/core/client/Interceptor"
 import { countdown } from "@distri/core/client/timeouts"
 import { LiveService } from "@distri/core/functions/protocol/LiveService"
@@ -10,6 +11,19 @@ import type { Session } from "./Session.ts"
 
 /** `page` is random. */
 export const intercept =
+  (session: Session, page: string, isOrdered: boolean) =>
+  (runCall: RunCall): RunCall =>
+    askingBeforeUnload(inOrder(session, page, isOrdered)(runCall))
+
+const askingBeforeUnload =
+  (runCall: RunCall): RunCall =>
+  (context, spec, options, decode) => {
+    const call = runCall(context, spec, options, decode)
+    if (spec.repeat !== "keyed") return call
+    return Effect.suspend(() => Effect.ensuring(call, Effect.sync(askBeforeUnload())))
+  }
+
+const inOrder =
   (session: Session, page: string, isOrdered: boolean) =>
   (runCall: RunCall): RunCall =>
   (context, spec, options, decode) => {
