@@ -63,7 +63,7 @@ test("an update takes the database's operators, a guard and `returning`", functi
   yield* refuses(409, "ConditionFailed", `PATCH ${notes}/a`, update)
 })
 
-test("a find filters, sorts, skips and pages, and names the documents that do not fit", function* () {
+test("a find filters, sorts, skips and pages, and fails at a document that does not fit", function* () {
   const { client, send } = yield* start()
   yield* client
     .collection(Notes)
@@ -82,7 +82,7 @@ test("a find filters, sorts, skips and pages, and names the documents that do no
     collection: "notes",
     document: { _id: "odd" }
   })
-  assert.deepStrictEqual((yield* send(`GET ${notes}/`)).json.undecodable, ["odd"])
+  assert.strictEqual((yield* send(`GET ${notes}/`)).status, 500)
 })
 
 test("dates and bytes have the same JSON in documents, updates and filters", function* () {

@@ -287,14 +287,14 @@ it.effect("deleting one, some and all matches", () =>
   })
 )
 
-it.effect("[DB22] a stored document that does not fit is an error that names it", () =>
+it.effect("[DB22] [LI24] a stored document that does not fit is an error that names it", () =>
   Effect.gen(function* () {
     const { documents, users } = yield* started
     const { version } = yield* raw(documents, { _id: "x", name: 3, age: 1, role: "x" })
     const errors = [
       yield* Effect.flip(users.get("x")),
-      yield* Effect.flip(users.read({}, { onUndecodable: "fail" })),
-      yield* Effect.flip(Stream.runDrain(users.stream({}, { onUndecodable: "fail" })))
+      yield* Effect.flip(users.read()),
+      yield* Effect.flip(Stream.runDrain(users.stream()))
     ]
     for (const error of errors) {
       assert.instanceOf(error, DocumentDecodeError)
@@ -379,7 +379,7 @@ it.effect(
         { ...change, before: whole, after: { ...whole, name: 3 } }
       ])
       const events: Array<unknown> = []
-      const error = yield* users.watch({ onUndecodable: "fail" }).pipe(
+      const error = yield* users.watch().pipe(
         Stream.runForEach((event) => Effect.sync(() => events.push(event))),
         Effect.flip
       )
@@ -389,7 +389,7 @@ it.effect(
     })
 )
 
-it.effect("[LI24] a watch logs an undecodable document and continues", () =>
+it.effect("[LI24] a watch that may skip logs an undecodable document and continues", () =>
   Effect.gen(function* () {
     const bad = { ...whole, name: 3 }
     const change = { kind: "changed", cause: "updated", id: "ada", version, token } as const
@@ -403,7 +403,7 @@ it.effect("[LI24] a watch logs an undecodable document and continues", () =>
     ])
     const logged: Array<unknown> = []
     const logger = Logger.make(({ logLevel, message }) => logged.push([logLevel, message]))
-    const watch = users.watch({ from: "start" })
+    const watch = users.watch({ from: "start", onUndecodable: "skip" })
     const events = yield* Stream.runCollect(watch).pipe(Effect.provide(Logger.layer([logger])))
     assert.deepStrictEqual<unknown>(events, [
       { ...initial, document: typed },
@@ -412,9 +412,7 @@ it.effect("[LI24] a watch logs an undecodable document and continues", () =>
     ])
     assert.strictEqual(logged.length, 3)
     assert.include(JSON.stringify(logged[0]), "ada")
-    const error = yield* Effect.flip(
-      Stream.runDrain(users.watch({ from: "start", onUndecodable: "fail" }))
-    )
+    const error = yield* Effect.flip(Stream.runDrain(users.watch({ from: "start" })))
     assert.instanceOf(error, DocumentDecodeError)
     assert.isUndefined(error.resume)
   })

@@ -8,10 +8,10 @@ import { Base, startClient, startNode } from "../../../harness/cloud.ts"
 import { passing } from "../passing.ts"
 import { started, Users } from "./users.ts"
 
-it.effect("[LI24] a page lists undecodable documents and returns the rest", () =>
+it.effect("[LI24] a page lists undecodable documents if asked to skip them", () =>
   Effect.gen(function* () {
     const { users } = yield* withTwoBelowZero
-    const [{ found, undecodable }, log] = yield* logged(users.read())
+    const [{ found, undecodable }, log] = yield* logged(users.read({}, { onUndecodable: "skip" }))
     assert.deepStrictEqual(
       found.map(({ document }) => document._id),
       ["c"]

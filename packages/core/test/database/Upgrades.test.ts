@@ -222,7 +222,7 @@ simulated("[DB62] a document that cannot be upgraded fails alone, and migrate li
     const ids = Object.keys(failures).toSorted()
     const stored = Object.fromEntries([...ids, "zebra"].map((id) => [id, { name: id }]))
     const { all, items, migrate } = yield* open(Keyed, { ...stored, new: { key: "new" } })
-    const { undecodable: skipped = [] } = yield* items.read()
+    const { undecodable: skipped = [] } = yield* items.read({}, { onUndecodable: "skip" })
     assert.deepStrictEqual(
       skipped.map(({ id, issue }) => [id, issue.startsWith("an upgrade failed")]),
       [

@@ -29,40 +29,22 @@ describe("a document that does not fit", () => {
     yield* cloud.client.documents.execute({ ...update, set: { count: "many" } })
   })
 
-  onPostgres(test)("[FN25] a query skips it, pages past it, and logs it once", function* (cloud) {
+  onPostgres(test)("[FN25] fails each read that would return it, and no other", function* (cloud) {
     yield* spoil(cloud)
-    const pages = yield* look(cloud, function* () {
-      const first = yield* items.page({ limit: 2, total: true })
-      const second = yield* items.page({ limit: 2, cursor: first.next })
-      return [ids(first.documents), first.undecodable![0]!.id, first.total, ids(second.documents)]
-    })
-    assert.deepEqual(pages, ["a", "b", 4, "cd"])
-    assert.deepEqual(yield* Effect.replicateEffect(look(cloud, list()), 2), ["acd", "acd"])
-    assert.lengthOf(cloud.takeLog().match(/Look skips a document: "b" of "items"/g)!, 1)
-  })
-
-  onPostgres(test)(
-    "[FN25] whatever decides on its absence fails, unless it says otherwise",
-    function* (cloud) {
-      yield* spoil(cloud)
-      const failing = [
-        cloud.run(list()),
-        cloud.run(bodyOf(Effect.asVoid(items.page()))),
-        cloud.run(bodyOf(Look.run(cloud.payloadOf(list())))),
-        look(cloud, bodyOf(Effect.asVoid(items.get("b")))),
-        look(cloud, list({ onUndecodable: "fail" }))
-      ]
-      for (const each of failing) {
-        assert.equal(yield* each, "ServiceFailed")
-        assert.include(cloud.takeLog(), "DocumentDecodeError")
-      }
-      const seen: Array<string> = []
-      const note = ({ id }: { readonly id: string }) => Effect.sync(() => seen.push(id))
-      assert.equal(yield* cloud.run(list({ onUndecodable: note })), "acd")
-      assert.deepEqual([[...new Set(seen)], cloud.takeLog()], [["b"], ""])
-      assert.equal(yield* cloud.run(list({ onUndecodable: "skip" })), "acd")
+    const failing = [
+      look(cloud, list()),
+      look(cloud, bodyOf(Effect.asVoid(items.page({ limit: 2 })))),
+      look(cloud, bodyOf(Effect.asVoid(items.get("b")))),
+      cloud.run(list()),
+      cloud.run(bodyOf(Effect.asVoid(items.page()))),
+      cloud.run(bodyOf(Look.run(cloud.payloadOf(list()))))
+    ]
+    for (const each of failing) {
+      assert.equal(yield* each, "ServiceFailed")
+      assert.include(cloud.takeLog(), "DocumentDecodeError")
     }
-  )
+    assert.equal(yield* look(cloud, list({ skip: 2 })), "cd")
+  })
 })
 
 describe("a page", () => {
@@ -128,7 +110,7 @@ test("[FN29] db has each member and option of a client, or refuses it by name", 
     ["count", {}, { maxLag: 5 }],
     ["distinct", "count", {}, { consistency: "local" }],
     ["find", {}, { onUndecodable: "skip" }],
-    ["find", { onUndecodable: "ignore" }]
+    ["find", { onUndecodable: "skip" }]
   ]
   for (const [method, ...args] of calls)
     assert.throws(() => untyped[method]!(...args), Object.keys(args.at(-1)!)[0]!)
@@ -139,7 +121,7 @@ test("[FN29] db has each member and option of a client, or refuses it by name", 
     "ServiceFailed"
   )
   assert.include(cloud.takeLog(), "db has no read; use page")
-  assert.throws(() => (db as any)(Items, { onUndecodable: "skip" }), "pass it to find or page")
+  assert.throws(() => (db as any)(Items, { onUndecodable: "skip" }), "onUndecodable")
 })
 
 class Me extends User.make("Me", Schema.Struct({ id: Schema.String })) {}
@@ -172,7 +154,7 @@ test("[FN25] a guard does not skip a document", function* (cloud) {
     tagOf(cloud.client.call(query as typeof Look, body))
   )
   const live = yield* tagOf(Stream.runHead(cloud.client.live!(Guarded, body)))
-  assert.deepEqual([...outcomes, live], ["", "ServiceFailed", "ServiceFailed"])
+  assert.deepEqual([...outcomes, live], ["ServiceFailed", "ServiceFailed", "ServiceFailed"])
 })
 
 Topics.test("[EV8] a consumer names the query whose layer it lacks", function* (cloud) {

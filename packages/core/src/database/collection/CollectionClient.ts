@@ -76,8 +76,7 @@ export interface QueryOf<Encoded> {
  *
  * - `skip`: leaves it out, and logs a warning that names it.
  * - a function: leaves it out, and runs the function's effect instead of the warning.
- * - `fail`: fails with `DocumentDecodeError`. Use it if a skipped document must not be mistaken for a missing
- *   one.
+ * - `fail`: fails with `DocumentDecodeError`.
  *
  * @category models
  */
@@ -94,7 +93,7 @@ export interface DecodedPage<D> extends Page<D> {
 
 /** @category models */
 export interface DecodeOptions {
-  /** Default: the `onUndecodable` that was passed to `Collection.over`, else `skip`. */
+  /** Default: the `onUndecodable` that was passed to `Collection.over`, else `fail`. */
   readonly onUndecodable?: OnUndecodable | undefined
 }
 
@@ -117,7 +116,7 @@ export interface WatchOptions<Encoded> extends DecodeOptions, FollowOptions {
  *
  * Writes are validated and encoded with the schema first: an invalid value fails with `InvalidDocument` and
  * its path before it reaches the log. Reads are decoded. If a stored document does not fit the schema,
- * `get` fails with `DocumentDecodeError`; by default, other reads skip that document (see `OnUndecodable`).
+ * the read fails with `DocumentDecodeError`, unless it asks to skip that document (see `OnUndecodable`).
  *
  * @category models
  * @since 0.1.0
@@ -224,8 +223,8 @@ export interface CollectionClient<S extends DocumentSchema, E = never>
   /**
    * Streams the collection's changes in log order. Ends only by failing.
    *
-   * If the document of an event does not fit the schema, the watch by default skips the event (see
-   * `onUndecodable`), so the consumer keeps its previous copy. If that event is `left` (the document no
+   * If the document of an event does not fit the schema, the watch fails. With `onUndecodable`, it may skip
+   * the event instead, so the consumer keeps its previous copy. If that event is `left` (the document no
    * longer matches), the watch delivers it without `after`. A `before` that does not fit is omitted.
    *
    * To continue after a `DocumentDecodeError`, pass its `resume` as `from`. An `initial` event has no token,

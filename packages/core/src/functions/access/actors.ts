@@ -104,9 +104,8 @@ export const restrictionFor = (
   )
 }
 
-/** Whoever a skipped document would ban would be admitted. */
 const withReader = <A, E>(use: (reader: DbRead["Service"]) => Effect.Effect<A, E>) =>
-  Effect.withFiber(({ context }) => use({ ...Context.getUnsafe(context, DbRead), skips: false }))
+  Effect.withFiber(({ context }) => use(Context.getUnsafe(context, DbRead)))
 
 /** The result of a run that has needed a collection outside its grant. */
 export const needsGrant = Symbol("needsGrant")

@@ -129,7 +129,7 @@ export class Rules implements ReadAccess {
   /** A rule may read all documents. */
   #readerOfRules(): DbRead["Service"] {
     const readable = ({ collection }: Any) => void (this.#sources ??= new Set()).add(collection)
-    return { ...this.#makeReader({ readable }), skips: false }
+    return this.#makeReader({ readable })
   }
 }
 

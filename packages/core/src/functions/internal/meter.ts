@@ -5,7 +5,6 @@ import type { Read } from "@distri/store/command/Command"
 import type { Stored } from "@distri/store/state/State"
 import { isObject } from "@distri/store/value/Compare"
 import type { Fields } from "@distri/store/value/Value"
-import type { DocumentDecodeError } from "../../database/collection/CollectionError.ts"
 import type { FunctionHost } from "../../database/node/FunctionHost.ts"
 import type { Holding } from "../../log/ExternalDocuments.ts"
 import { isSuccessExit } from "../../rpc/codec/bodies.ts"
@@ -83,14 +82,6 @@ export class Meter {
 
   noteGroups(collection: string, groups: ReadonlyArray<Fields>): void {
     if (groups.length > 1000) this.note(Limits.groups, JSON.stringify(groups).length, collection)
-  }
-
-  noteSkipped({ collection, id, message }: DocumentDecodeError): void {
-    this.#host.warn(
-      `skipped in ${collection}`,
-      id,
-      () => `${this.name} skips a document: ${message}`
-    )
   }
 
   /** Counts documents that the handler gets. Returns an error if the node has no room for them (PG71). */

@@ -37,10 +37,11 @@ export {
 /** Runs `body`, a handler as `Query.toLayer` takes it, on what this node has applied, without rules. */
 export const query = (host: FunctionHost, body: () => unknown, state = host.current()) =>
   ownRun({ host, name: "an inspection" }, (own) =>
-    Effect.provideService(asSystem(toHandler(body)(undefined)), DbRead, {
-      ...makeDbRead(own, readerOf(host, state, own.meter)),
-      skips: false
-    })
+    Effect.provideService(
+      asSystem(toHandler(body)(undefined)),
+      DbRead,
+      makeDbRead(own, readerOf(host, state, own.meter))
+    )
   )
 
 /** The key of the `User` that a service declares, if it has one. `context` is that of a handler on the same node. */

@@ -33,8 +33,7 @@ export const make: Effect.Effect<Run, never, Database> = Effect.gen(function* ()
     Effect.retry(host.latest, again).pipe(
       Effect.flatMap((state) =>
         readAt({ host, name }, state, (reader) =>
-          // Its result decides what the work does, so no document is skipped.
-          Effect.provideContext(block, Context.add(isolated, DbRead, { ...reader, skips: false }))
+          Effect.provideContext(block, Context.add(isolated, DbRead, reader))
         )
       ),
       Effect.catchCause((cause) => {

@@ -91,9 +91,8 @@ export const visibleTo =
       host.latest,
       (state) =>
         readAt({ host, name: place.name }, state, (reader) => {
-          const exact = { ...reader, skips: false }
           const computing =
-            restrictionFor(actor, policies, collection, "read", exact) ??
+            restrictionFor(actor, policies, collection, "read", reader) ??
             Effect.die(lacksUser(place, collection, "read", kindOf(actor)))
           const definition = [...policies.values()]
             .map(({ rules }) => rules.get(collection)?.definition)

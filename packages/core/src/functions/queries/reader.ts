@@ -96,7 +96,6 @@ const storedIn = (
     return collection.base === undefined ? Effect.sync(add) : run(add)
   }
   return {
-    skips: true,
     get: (definition, id) => {
       const collection = open(definition)
       const take = (stored: Stored | undefined) => {

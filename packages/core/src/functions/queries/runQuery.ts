@@ -53,15 +53,10 @@ const withChecks = (definition: Definition, context: Context.Context<never>): De
     ...definition,
     context: user ? Context.omit(user)(context) : context,
     guard:
-      guard &&
-      ((payload) =>
-        withYes(service, withoutSkips(guard(payload)) as Effect.Effect<unknown, unknown>)),
+      guard && ((payload) => withYes(service, guard(payload) as Effect.Effect<unknown, unknown>)),
     handler: (payload) => withoutSlip(service, "the handler", handler(payload))
   }
 }
-
-/** Whoever a skipped document would ban would be admitted. */
-const withoutSkips = Effect.updateService(DbRead, (read) => ({ ...read, skips: false }))
 
 interface NodeQueries {
   readonly host: FunctionHost

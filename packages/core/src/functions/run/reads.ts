@@ -33,7 +33,6 @@ export const makeDbRead = (
   }
   return {
     meter: run.meter,
-    skips: reader.stored.skips === true,
     get: (definition, id, mayShare) => {
       const rejection = run.checkUse(definition, "get")
       if (rejection) return rejection

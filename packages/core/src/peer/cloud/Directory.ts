@@ -170,7 +170,7 @@ export class Directory extends Context.Service<
       const creationFiber = yield* Collections.ensure(Object.values(collections))
       // A document that does not decode fails the read, because a grant, name or key must not look absent.
       const clients = Record.map(collections, (collection: Collection.Any) =>
-        Collection.over(documents, collection, { onUndecodable: "fail" })
+        Collection.over(documents, collection)
       )
       // `time` is the timestamp of the last entry, which is old if the log is idle. So this first writes an
       // entry that changes nothing: no key has an empty id.

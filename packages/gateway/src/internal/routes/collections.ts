@@ -92,14 +92,12 @@ const find = ({ collection, json, name, rules, schema }: Resource): ApiRoute => 
       sort: sort && json.decodeSort(sort)
     }
     yield* rules.checkRead(query)
-    const { found, next, total, undecodable, version } = yield* collection.read(query as never, {
+    const { found, next, total, version } = yield* collection.read(query as never, {
       ...readOptions,
       ...(yield* callOptions(exchange))
     })
     const documents = yield* Effect.forEach(found, ({ document }) => json.encode(document))
-    yield* exchange.sendJson(
-      toJson({ documents, next, total, version, undecodable: undecodable?.map(({ id }) => id) })
-    )
+    yield* exchange.sendJson(toJson({ documents, next, total, version }))
   }),
   operation: {
     id: `${name}.find`,
@@ -120,10 +118,7 @@ const pageOf = (document: Schema.Top) =>
     total: Schema.optionalKey(
       Schema.Natural.annotate({ description: "With `total=true`: the matches on all pages." })
     ),
-    version: LogIndex,
-    undecodable: Schema.optionalKey(
-      Schema.Array(stringParameter("The id of a matching document that does not fit the schema."))
-    )
+    version: LogIndex
   })
 
 const get = ({ collection, json, name, schema }: Resource): ApiRoute => ({

@@ -46,7 +46,7 @@ import { dieWith, failWith, guard, ofAdd, ofCollection, ofOperations } from "./w
 export const make = <S extends DocumentSchema, E>(
   given: Documents<E>,
   definition: Definition<S>,
-  { onUndecodable: defaultPolicy = "skip" }: DecodeOptions = {}
+  { onUndecodable: defaultPolicy = "fail" }: DecodeOptions = {}
 ): CollectionClient<S, E> => {
   type Client = CollectionClient<S, E>
   const { collection } = definition
