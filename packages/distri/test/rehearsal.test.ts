@@ -33,8 +33,8 @@ long(it.live)(
 
 long(
   it.live.each([
-    ["required", /^after the deploy: documents of orders do not match the schema at currency/m],
-    ["unique", /^after the deploy: the collection orders cannot be created.*"email"/m]
+    ["required", /^during the deploy: .*"orders" has documents that do not match.* at currency/m],
+    ["unique", /^during the deploy: .*"orders" has duplicates in the new unique index "email"/m]
   ] as const)
 )("[SIM31] the deploy %s is reported", ([release, expected]) =>
   Effect.map(deploy("previous", release), ({ finding }) => assert.match(finding!.detail, expected))
@@ -67,7 +67,7 @@ long(it.live)("[SIM31] a deploy that the old release cannot follow fails its rol
 )
 
 long(it.live)("[SIM32] an index that the previous release lacks too is only mentioned", () =>
-  Effect.map(deploy("unique", "unique"), ({ finding, notes }) => {
+  Effect.map(deploy("unlisted", "unlisted"), ({ finding, notes }) => {
     assert.isUndefined(finding)
     assert.match(notes!.join(), /also without the deploy.*unique index "email"/)
   })

@@ -32,7 +32,7 @@ const open = (cloud: Cloud, side: Side) => {
 export const readAll = Effect.fnUntraced(function* (cloud: Cloud) {
   const all: Array<Doc> = []
   for (const { it, toModel } of sides.map((side) => open(cloud, side)))
-    all.push(...(yield* asSystem(it.find({ onUndecodable: "fail" }) as Action)).map(toModel))
+    all.push(...(yield* asSystem(it.find() as Action)).map(toModel))
   return all
 })
 

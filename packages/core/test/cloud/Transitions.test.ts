@@ -9,7 +9,6 @@ import { RawDatabase } from "../../src/database/node/RawDatabase.ts"
 import { Overloaded } from "../../src/rpc/RpcError.ts"
 import { doc } from "../database/releases.ts"
 import { bodyOf, type Cloud, test } from "../functions/mutations.ts"
-import { run } from "../functions/referring.ts"
 
 const { Date: Time, String: Text } = Schema
 
@@ -74,6 +73,9 @@ for (const name of ["mail", "email"])
       yield* Effect.sleep("1100 millis")
       assert.equal(yield* count, 3)
 
+      // The earlier release starts only if it can read all documents.
+      const filter = { email: { $exists: true } }
+      yield* client.documents.execute({ _tag: "DeleteDocuments", collection: "invites", filter })
       yield* deploy(Old)
       assert.deepEqual(yield* add(Old, "deea"), [true, true, false, false])
 
@@ -83,32 +85,12 @@ for (const name of ["mail", "email"])
         indexes: New.indexes,
         expires: "endsAt"
       })
-      assert.equal(yield* count, 6)
+      assert.equal(yield* count, 4)
       yield* Effect.sleep("3 seconds")
-      assert.equal(yield* count, 5)
+      assert.equal(yield* count, 3)
       assert.notMatch(takeLog(), /could not be created|distri db index|cannot go on/)
     },
     { collections: [Old], size: 2 }
-  )
-
-const Slim = Collection.make("invites", { document: doc({ org: Text }) })
-
-for (const isOptional of [false, true])
-  test(
-    `[DB78] a node names the index and the expiry of a removed field that ${isOptional ? "a document lacks" : "all documents have"}`,
-    function* (cloud) {
-      const add = (definition: Collection.Any, org: string) =>
-        run(cloud, db(definition).add({ org, mail: "m", until: date(8e12) } as never))
-      yield* add(isOptional ? Slim : Old, "a")
-      yield* cloud.start(7402, { collections: [Slim], migrateAfter: "1 hour" })
-      const [log, command] = [cloud.takeLog(), "distri db index invites --drop mail"]
-      assert.include(log, command)
-      assert.include(log, "distri db index invites --expires ''")
-      assert.deepEqual([yield* add(Slim, "b"), yield* add(Old, "b")], ["done", "done"])
-      assert.include(yield* add(Slim, "b"), isOptional ? command : "done")
-      assert.notEqual(yield* add(Old, "b"), "done")
-    },
-    { collections: [Old] }
   )
 
 const Orgs = Collection.make("orgs", { document: doc({}) })

@@ -253,9 +253,14 @@ test(
   program()
 )
 
-const release = (field: string, tenant: string | undefined) => {
+const release = (
+  field: string,
+  tenant: string | undefined,
+  upgrades: Array<Collection.Upgrade> = []
+) => {
   const of: any = Collection.make("notes", {
     document: Schema.Struct({ _id: Schema.String, [field]: Schema.String }) as never,
+    upgrades,
     references: { [field]: { to: Shops, onDelete: "cascade" } } as never
   })
   const options = { of, fields: ["_id"], retention: "1 day", ...(tenant && { tenant }) } as const
@@ -272,7 +277,11 @@ test(
     yield* cloud.client.documents.execute(stray as never)
     yield* run(cloud, db(Shops).add({ _id: "s" }))
     let node = cloud.leader
-    const all = [release("org", undefined), release("org", "org"), release("shop", "shop")]
+    const Before = Schema.Struct({ _id: Schema.String, org: Schema.String })
+    const renamed = release("shop", "shop", [
+      Collection.upgrade(Before, ({ org }) => ({ shop: org }))
+    ])
+    const all = [release("org", undefined), release("org", "org"), renamed]
     for (const [at, { add, of, options }] of all.entries()) {
       node = yield* Effect.andThen(node.stop, cloud.start(node.port, { ...options, ...onDisk }))
       assert.equal(yield* run(cloud, add(`n${at}`)), "done")

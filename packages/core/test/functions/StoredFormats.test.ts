@@ -5,12 +5,13 @@ import { assert, it } from "@effect/vitest"
 import { Effect, Layer, Schema } from "effect"
 import { OrderHistory, Orders, program, Shops } from "../../../harness/orders.ts"
 import { Extension } from "../../src/cloud/Extension.ts"
+import { identify } from "../../src/cloud/internal/declarations/records.ts"
 import { originOf, uncheckedRestoreEntry } from "../../src/cloud/internal/storage/staleEvidence.ts"
 import { SetMove } from "../../src/cloud/MoveServices.ts"
 import { RawDatabase } from "../../src/database/node/RawDatabase.ts"
 import { db } from "../../src/index.ts"
 import { bounded } from "./bounded.ts"
-import { bodyOf, type Cloud, test } from "./mutations.ts"
+import { bodyOf, type Cloud, Items, test } from "./mutations.ts"
 
 /** Adds a node, whose database also shows the system collections. */
 const join = Effect.fnUntraced(function* (cloud: Cloud, options = {}) {
@@ -39,6 +40,21 @@ test(
     ])
   },
   bounded
+)
+
+test(
+  "[DB21] the releases of a collection keep their stored form",
+  function* (cloud) {
+    const { stored } = yield* join(cloud, { collections: [Items] })
+    const indexes = [{ name: "code", keys: ["code"], unique: true }]
+    const [record] = yield* stored("distri--declarations-v1")
+    const { id, schema } = identify(Items)
+    assert.deepEqual(record, {
+      _id: "items",
+      releases: [{ id, schema, indexes, isAdmitted: true }]
+    })
+  },
+  { collections: [Items] }
 )
 
 test(

@@ -315,20 +315,24 @@ test(
   "[TG2] an upgrade fires nothing, and a trigger gets documents in their current form",
   function* (cloud) {
     const Old = Schema.Struct({ _id, euros: Int })
-    const Prices = Collection.make("prices", {
+    const options = {
       document: Schema.Struct({
         _id,
         cents: Int,
         made: Schema.Date.pipe(Schema.withDecodingDefaultKey(DateTime.nowAsDate))
       }),
-      upgrades: [Collection.upgrade(Old, ({ euros }) => ({ cents: 100 * euros }))],
-      triggers: ["note"]
-    })
+      upgrades: [Collection.upgrade(Old, ({ euros }) => ({ cents: 100 * euros }))]
+    }
+    const Prices = Collection.make("prices", { ...options, triggers: ["note"] })
     const stored = cloud.client.collection(Collection.make("prices", { document: Old }))
     yield* Effect.andThen(
       stored.create,
       stored.addAll(["a", "b"].map((id) => ({ _id: id, euros: 1 })))
     )
+    // A new schema would be refused beside the invalid document.
+    yield* cloud
+      .start(7404, { collections: [Collection.make("prices", options)], voter: false })
+      .pipe(Effect.flatMap(({ stop }) => stop))
     yield* cloud.client.documents.execute({
       _tag: "AddDocument",
       collection: "prices",

@@ -184,15 +184,13 @@ test(
 const notes = { document: Schema.Struct({ _id: Schema.String, until: Schema.Date }) }
 
 test(
-  "[TG1] a stored expiry keeps a trigger on deletes from counting as complete, and cannot come back",
+  "[TG1] a trigger on deletes replaces an expiry, which cannot come back",
   function* (cloud) {
-    const { deploy, logs, shows } = yield* toolsFor(cloud)
+    const { deploy, shows } = yield* toolsFor(cloud)
     const Notes = Collection.make("notes", { ...notes, triggers: ["a"] })
     yield* deploy(0, { collections: [Notes], layers: Notes.trigger("a", () => Effect.void) })
-    const advice = `run distri db index notes --expires ""`
-    yield* Effect.all([logs(advice), shows(advice)])
     const alter = { _tag: "AlterCollection", collection: "notes" } as const
-    yield* cloud.client.documents.execute(alter)
+    assert.notProperty(yield* cloud.client.documents.describe("notes"), "expires")
     yield* shows("")
     const again = cloud.client.documents.execute({ ...alter, expires: "until" })
     assert.include((yield* Effect.flip(again)).message, "an expiry would skip")

@@ -2,7 +2,6 @@
 import type * as Collection from "@distri/core/database/collection/Collection"
 import type { Database } from "@distri/core/database/node/Database"
 import { upgradeFailed } from "@distri/core/functions/node/Inspection"
-import { createDeclared } from "@distri/core/database/node/internal/createDeclared"
 import { matchesMax } from "@distri/store/command/Limits"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
@@ -18,26 +17,14 @@ const whileUnavailable = {
   schedule: Schedule.spaced("200 millis")
 }
 
-/** A node only logs that it cannot create a collection or an index, so this tries again to get the error. */
-export const refusedDefinitions = (documents: Documents, collection: Collection.Any) =>
-  createDeclared(documents, collection).pipe(
-    Effect.retry(whileUnavailable),
-    Effect.match({
-      onSuccess: (): Array<Sighting> => [],
-      onFailure: ({ _tag, message }): Array<Sighting> => [
-        {
-          rule: "DefinitionRefused",
-          subject: `the collection ${collection.collection}`,
-          what: "cannot be created as it is declared",
-          cause: message,
-          cure:
-            _tag === "DuplicateKey"
-              ? "The nodes would serve without this unique index. Remove the duplicates first. If an upgrade supplies its field, they build it after the migration."
-              : "The nodes would serve with the stored definition."
-        }
-      ]
-    })
-  )
+/** Recognizes the end of a node whose declarations the stored data does not allow. Only its first line has no data. */
+export const refusalIn = (cause: string): Sighting | undefined => {
+  const [, problem, cure] = /this release cannot start, because (.*?)\. ([A-Z].*)/.exec(cause) ?? []
+  if (problem === undefined) return undefined
+  const paths = pathsIn(cause)
+  const what = `ended, because ${problem}${paths && ` at ${paths}`}`
+  return { rule: "DefinitionRefused", subject: "the run", what, cure: `${cure}.` }
+}
 
 /** What a node lacks of the definitions that it declares, or that its handlers and clients have used. */
 export const missingIndexes = (database: Database["Service"] | undefined): Array<Sighting> =>

@@ -29,8 +29,8 @@ export const keyOf = ({ rule, subject, what }: Sighting) => `${rule}/${subject}/
 
 /** The data was inspected before the deploy too, so no second run is needed to blame the deploy for this. */
 export const isCertain = ({ phase, rule }: Finding): boolean =>
-  phase === "after the deploy" &&
-  ["DefinitionRefused", "DocumentMisfit", "IndexMissing"].includes(rule)
+  rule === "DefinitionRefused" ||
+  (phase === "after the deploy" && ["DocumentMisfit", "IndexMissing"].includes(rule))
 
 export class Findings {
   phase: Phase = phases[0]

@@ -30,7 +30,7 @@ import { Director } from "./Director.ts"
 import type { BackupFile } from "./rehearsalBackup.ts"
 import { setupId } from "./Memory.ts"
 import { callForEver } from "./rehearsalCalls.ts"
-import { misfits, missingIndexes, outdatedReads, refusedDefinitions } from "./rehearsalData.ts"
+import { misfits, missingIndexes, outdatedReads, refusalIn } from "./rehearsalData.ts"
 import { Findings, isCertain, keyOf, type Sighting, withoutData } from "./rehearsalFindings.ts"
 import { accountsOf, crowd, names, signUp } from "./signUps.ts"
 import { finishWork } from "./workflows.ts"
@@ -69,7 +69,7 @@ export const run = (plan: Plan) =>
       for (const { detail, rule } of report.violations) {
         const cause = rehearsal.shown(detail)
         const cure = "The rehearsal could not continue."
-        findings.add({ rule, subject: "the run", what: "ended", cause, cure })
+        findings.add(refusalIn(detail) ?? { rule, subject: "the run", what: "ended", cause, cure })
       }
       return { findings: findings.byKey, coverage: rehearsal.coverage }
     })
@@ -132,6 +132,7 @@ class Rehearsal extends Director {
 
     findings.phase = "during the deploy"
     yield* this.replaceNodes("new")
+    if (world.hasFailed) return
     findings.phase = "after the deploy"
     yield* this.inspect()
     if (!plan.rollback || [...findings.byKey.values()].some(isCertain)) return
@@ -140,6 +141,7 @@ class Rehearsal extends Director {
 
     findings.phase = "during the rollback"
     yield* this.replaceNodes("old")
+    if (world.hasFailed) return
     findings.phase = "after the rollback"
     yield* this.inspect()
   }
@@ -215,11 +217,9 @@ class Rehearsal extends Director {
 
   private *inspectData(): Steps<ReadonlyArray<Sighting>> {
     const found = yield* this.onNode(({ documents }) =>
-      Effect.forEach(collectionsOf(this.world.nodes[0]!), (each) =>
-        Effect.all([refusedDefinitions(documents, each), misfits(documents, each)])
-      )
+      Effect.forEach(collectionsOf(this.world.nodes[0]!), (each) => misfits(documents, each))
     )
-    const sightings = (found ?? []).flat(2).filter((each) => !this.oldMisfits.has(idOf(each)))
+    const sightings = (found ?? []).flat().filter((each) => !this.oldMisfits.has(idOf(each)))
     const ofNodes = this.world.nodes
       .map(({ cloud }) => cloud.context && Context.getOrUndefined(cloud.context, Database))
       .flatMap((database) => [...missingIndexes(database), ...outdatedReads(database)])

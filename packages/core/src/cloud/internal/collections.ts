@@ -1,49 +1,56 @@
-/** Creates the collections that a node declares (see `CloudNodeOptions.collections`) before it is ready. */
-import type * as Duration from "effect/Duration"
+/** Brings the collections that a node declares (see `CloudNodeOptions.collections`) into force before it is ready. */
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
-import * as Schedule from "effect/Schedule"
-import type * as Collection from "../../database/collection/Collection.ts"
-import { uniqueOnSupplied } from "../../database/collection/internal/upgrades/supplied.ts"
-import type { FunctionHost } from "../../database/node/FunctionHost.ts"
-import { createWithBound, relaxBound } from "../../database/node/internal/bounds.ts"
+import * as Latch from "effect/Latch"
+import * as Collection from "../../database/collection/Collection.ts"
+import { relaxBound } from "../../database/node/internal/bounds.ts"
 import { lacksRoomForIndex } from "../../database/node/internal/buildSteps.ts"
-import { createDeclared } from "../../database/node/internal/createDeclared.ts"
-import { handleRemovedFields } from "../../database/node/internal/removedFields.ts"
+import { RawDatabase } from "../../database/node/RawDatabase.ts"
 import * as WriteHold from "../../database/node/writeHold.ts"
 import type { Documents } from "../../database/protocol/Documents.ts"
+import * as Host from "../../functions/Host.ts"
+import { Halt } from "../../Halt.ts"
 import { CurrentStart, describeStep, type Step } from "../../StartProgress.ts"
 import { transportOf } from "../../transport/Transport.ts"
 import { DenyListEntries } from "../AccessServices.ts"
 import * as NodePart from "../NodePart.ts"
-import { RawDatabase } from "../../database/node/RawDatabase.ts"
+import { isAdmitted } from "./declarations/records.ts"
+import * as Release from "./declarations/release.ts"
+import * as Retirement from "./declarations/retirement.ts"
+import { throughOutages } from "./declarations/throughOutages.ts"
+import { dieWithAdvice } from "./dieWithAdvice.ts"
 
-/** After this long, a node starts serving even if its collections are not created. */
-const createTimeout = "30 seconds"
+/** After this long, a node of an admitted release serves, even if an index is still being built. */
+const buildTimeout = "30 seconds"
 
 /**
- * Creates the declared collections, and waits for them if the node has caught up (CL32). Otherwise the log
- * has no leader, and services that need no database must not wait for one: the creation goes on meanwhile.
+ * Waits for the declared collections if the node has caught up (CL32). Otherwise the log has no leader, and services
+ * that need no database must not wait for one: the work goes on meanwhile, and a refusal stops the node later.
  */
 export const createCollections = Effect.fnUntraced(function* (
+  name: string,
   declared: ReadonlyArray<Collection.Any>,
-  hasCaughtUp: boolean,
-  migrateAfter: Duration.Input | false = false
+  hasCaughtUp: boolean
 ) {
   // Start creating the deny list before clients can use up the limit on collections. Only a transport that
   // authenticates (`isProven`) gives clients names that could be denied.
   if ((yield* transportOf("a CloudNode")).isProven === true) yield* ensure([DenyListEntries])
   // A JavaScript caller may pass a single collection, which is a class, instead of an array.
-  const collections = [declared, ...NodePart.provided().map((part) => part.collections)].flat()
-  if (collections.length === 0) return
-  const creation = yield* ensure(collections, migrateAfter === false ? [] : [declared].flat())
-  const { documents, host } = yield* RawDatabase
+  const all = [declared, ...NodePart.provided().map((part) => part.collections)].flat()
+  if (all.length === 0) return
+  const host = yield* Host.make(name)
+  const isInForce = Latch.makeUnsafe()
+  const { guard } = yield* Halt
+  const work = yield* Effect.forkScoped(
+    guard(maintain(host, [...new Set(all)], hasCaughtUp, isInForce))
+  )
   // A move refuses new collections and indexes.
   if (!hasCaughtUp || WriteHold.isHeld(host)) return
-  const stage = creationStage(documents)
+  const stage = creationStage(host.documents)
   ;(yield* CurrentStart).stage = stage
-  yield* Effect.timeoutOrElse(Fiber.join(creation), {
-    duration: createTimeout,
+  yield* isInForce.await
+  yield* Effect.timeoutOrElse(Fiber.join(work), {
+    duration: buildTimeout,
     orElse: () =>
       Effect.flatMap(stage, (step) =>
         Effect.logWarning(
@@ -51,6 +58,56 @@ export const createCollections = Effect.fnUntraced(function* (
         )
       )
   })
+})
+
+/** An unchanged release neither reads a document nor writes. */
+const maintain = Effect.fnUntraced(function* (
+  host: Host.Host,
+  definitions: ReadonlyArray<Collection.Any>,
+  hasCaughtUp: boolean,
+  isInForce: Latch.Latch
+) {
+  const node: Release.Node = { host, deferred: new Set() }
+  // Throws for an invalid definition.
+  for (const definition of definitions) Collection.over(host.documents, definition)
+  const retirement = yield* Retirement.make(node, definitions)
+  if (!hasCaughtUp) yield* Effect.orDie(throughOutages(host.latest))
+  const changed = definitions.filter((each) => !isAdmitted(host.current(), each))
+  if (changed.length > 0)
+    yield* Release.admit(node, changed).pipe(Effect.catch(({ message }) => dieWithAdvice(message)))
+  else isInForce.openUnsafe()
+  const forAll = <R>(step: (definition: Collection.Any) => Effect.Effect<unknown, never, R>) =>
+    Effect.forEach(definitions, step, { concurrency: "unbounded", discard: true })
+  // First, because an index may take long to build, while the leader deletes by the old bound.
+  yield* forAll((each) => relaxBound(host.documents, host.current, each))
+  yield* Effect.forkScoped((yield* Halt).guard(retirement.watch))
+  yield* retirement.hasDecided.await
+  isInForce.openUnsafe()
+  yield* forAll((each) => complete(node, each))
+})
+
+/** Builds the remaining indexes, and restores what an operator has dropped. */
+const complete = Effect.fnUntraced(function* (node: Release.Node, definition: Collection.Any) {
+  const { deferred, host } = node
+  const build = Release.create(host, definition).pipe(
+    Effect.andThen(Release.apply(node, definition, { addsLookups: true })),
+    Effect.catch(logFailure(definition))
+  )
+  yield* build
+  // From now on, also if an operator drops an index.
+  host.onUse(definition)
+  yield* relaxBound(host.documents, host.current, definition)
+  const census = deferred.has(definition) && host.censuses.of(definition)
+  if (!census) return
+  yield* Effect.logWarning(
+    `a unique index of "${definition.collection}" is built once the collection is migrated; until then, only db enforces it`
+  )
+  const afterMigration = Effect.gen(function* () {
+    while (!(yield* census.covers(Infinity)) || census.ids.size > 0) yield* census.nextStep
+    deferred.delete(definition)
+    yield* build
+  })
+  yield* Effect.forkScoped(afterMigration)
 })
 
 const creationStage = (documents: Documents): Effect.Effect<Step> =>
@@ -64,80 +121,15 @@ const creationStage = (documents: Documents): Effect.Effect<Step> =>
     })
   )
 
-/**
- * Forks a fiber that creates missing collections and indexes. Retries transient errors, and logs others. This node
- * changes the stored definitions of `managed` by itself.
- */
-export const ensure = Effect.fnUntraced(function* (
-  collections: ReadonlyArray<Collection.Any>,
-  managed: ReadonlyArray<Collection.Any> = []
-) {
-  const { documents, host, missingIndexes } = yield* RawDatabase
-  const relax = (collection: Collection.Any) =>
-    host ? relaxBound(documents, host.current, collection) : Effect.void
+/** Forks a fiber that creates Distri's own collections, whose definitions never change. */
+export const ensure = Effect.fnUntraced(function* (collections: ReadonlyArray<Collection.Any>) {
+  const { documents } = yield* RawDatabase
   return yield* Effect.forEach(
     collections,
-    (collection) =>
-      // Also first, because an index may take long to build, while the leader deletes by the old bound.
-      Effect.andThen(relax(collection), create(documents, collection)).pipe(
-        Effect.catchIf(
-          (error) => error._tag === "DuplicateKey" && uniqueOnSupplied(collection).length > 0,
-          () => createAfterMigration(documents, host!, collection)
-        ),
-        Effect.catch(logFailure(collection)),
-        (creation) =>
-          host && managed.includes(collection)
-            ? Effect.andThen(creation, handleRemovedFields(documents, host.current, collection))
-            : creation,
-        // From now on, also if an operator drops an index.
-        Effect.flatMap(() => {
-          missingIndexes?.onUse(collection)
-          return relax(collection)
-        }),
-        Effect.catchDefect((defect) =>
-          Effect.logError("a collection that this node declares is invalid", defect)
-        )
-      ),
-    // The build of an index must not delay the collections after it.
+    (each) =>
+      throughOutages(Collection.over(documents, each).create).pipe(Effect.catch(logFailure(each))),
     { concurrency: "unbounded", discard: true }
   ).pipe(Effect.forkScoped)
-})
-
-/** `createDeclared` throws for an invalid declaration, which `suspend` turns into a defect. */
-const create = (documents: Documents, collection: Collection.Any) =>
-  Effect.suspend(() =>
-    collection.declaredBound
-      ? Effect.andThen(
-          createWithBound(documents, collection),
-          createDeclared(documents, collection)
-        )
-      : createDeclared(documents, collection)
-  ).pipe(
-    Effect.retry({
-      while: ({ _tag }) => _tag === "Unavailable" || _tag === "Ambiguous" || _tag === "Overloaded",
-      schedule: Schedule.spaced("100 millis")
-    })
-  )
-
-/** Outdated documents share a key if they all lack one of its fields. Meanwhile `db` enforces the index (DB70). */
-const createAfterMigration = Effect.fnUntraced(function* (
-  documents: Documents,
-  { censuses }: FunctionHost,
-  definition: Collection.Any
-) {
-  const late = uniqueOnSupplied(definition)
-  const indexes = definition.indexes.filter((index) => !late.includes(index))
-  yield* create(documents, Object.assign(Object.create(definition), { indexes }))
-  yield* Effect.logWarning(
-    `the unique index ${late.map(({ name }) => `"${name}"`).join(", ")} of "${definition.collection}" is built once the collection is migrated; until then, only db enforces it`
-  )
-  const census = censuses.of(definition)
-  const building = Effect.gen(function* () {
-    if (census === undefined) return
-    while (!(yield* census.covers(Infinity)) || census.ids.size > 0) yield* census.nextStep
-    yield* create(documents, definition)
-  })
-  yield* Effect.forkScoped(building.pipe(Effect.catch(logFailure(definition))))
 })
 
 const logFailure =

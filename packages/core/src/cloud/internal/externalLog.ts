@@ -15,6 +15,7 @@ import { ReplicatedLog } from "../../log/ReplicatedLog.ts"
 import { scanMaxDefault } from "@distri/store/state/Base"
 import {
   boundsCollection,
+  declarationsCollection,
   triggersCollection
 } from "../../database/node/internal/systemCollections.ts"
 import { ConnectionPool } from "../../nodes/ConnectionPool.ts"
@@ -68,6 +69,7 @@ const resident = [
   consumers,
   Tallies.collection,
   boundsCollection,
+  declarationsCollection,
   triggersCollection
 ]
 

@@ -48,7 +48,6 @@ interface Options extends ComputeOnly.Options {
   readonly data?: string | undefined
   readonly drainTimeout?: Duration.Input
   readonly leaveOnStop?: boolean | undefined
-  readonly migrateAfter?: Duration.Input | false | undefined
 }
 
 /** Returns the `CloudNode` service once the node is ready. Closing the scope drains the node. */
@@ -146,7 +145,7 @@ const prepare = (
     }
     yield* awaitDenyList
     if (host) yield* TriggerRecords.maintain(node, host, options.voter === false)
-    yield* createCollections(options.collections ?? [], hasCaughtUp, options.migrateAfter)
+    yield* createCollections(node, options.collections ?? [], hasCaughtUp)
   })
 
 /** Supplies the stats services and the metrics. Returns the watch for stalls, which a start would only trip. */

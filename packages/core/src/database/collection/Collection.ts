@@ -131,7 +131,7 @@ export interface Options<
   Trigger extends string = string
 > {
   readonly document: S & NeverUndefined<S["Encoded"]>
-  /** At most 16. They are built when the collection is created; see `CollectionClient.create`. */
+  /** At most 16. A node that lists the collection builds and removes them. */
   readonly indexes?: ReadonlyArray<IndexOf<S["Encoded"]>>
   /**
    * A date field. A document expires when the log time, which comes from the leader's clock, reaches that

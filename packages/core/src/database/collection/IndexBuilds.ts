@@ -58,6 +58,13 @@ export const format = ({ collection, done, expires, indexes, total }: BuildStatu
   return `"${collection}": ${parts.join(", ")}, ${percent} % of ${total} documents`
 }
 
+const cancelled =
+  "was cancelled, because another command has changed the collection's definition; run it again"
+
+/** @internal */
+export const isCancelled = ({ message }: { readonly message: string }): boolean =>
+  message.includes(cancelled)
+
 const logEveryMs = 5000
 
 const logProgress = Effect.map(Clock.currentTimeMillis, (startMs) => {
@@ -104,7 +111,7 @@ const awaitEnd = Effect.fnUntraced(function* <E>(
     status?.failure ??
     new InvalidCommand({
       path: "",
-      issue: `the build of "${collection}" was cancelled, because another command has changed the collection's definition; run it again`
+      issue: `the build of "${collection}" ${cancelled}`
     })
   )
 })

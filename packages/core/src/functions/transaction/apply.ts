@@ -38,7 +38,7 @@ import {
   validatorOf
 } from "../../database/collection/internal/transaction/validators.ts"
 import { withIds } from "../../database/caller/internal/withIds.ts"
-import { explainDuplicate } from "../../database/node/internal/removedFields.ts"
+import { explainDuplicate } from "../../database/node/internal/transitions.ts"
 import type { Permit } from "../access/permit.ts"
 import type { DbError, DbOperation } from "../DbWrite.ts"
 import type { Returned } from "../dbWrites.ts"

@@ -18,8 +18,10 @@ import { millisOf } from "../../../millisOf.ts"
 import type { CloudNodeOptions } from "../../CloudNode.ts"
 import { upkeepServices } from "../../DataServices.ts"
 import { bulkEditServices } from "../../BulkEditServices.ts"
+import { ListDeclarations } from "../../DeclarationServices.ts"
 import { editServices } from "../../EditServices.ts"
 import { type NodePart, provided } from "../../NodePart.ts"
+import { identify } from "../declarations/records.ts"
 import { commitWithTriggers } from "../triggers/cascades.ts"
 import * as Agreement from "./agreement.ts"
 import * as Edits from "./edits.ts"
@@ -37,7 +39,13 @@ export const partsFor = (
   const listed = [options.collections ?? []].flat().filter((each) => each?.document?.ast)
   const changing = listed.filter((each) => suppliedBy(each) !== undefined)
   const all = [...provided().flatMap(({ collections }) => collections), ...listed]
-  const edits = partOf([...editServices, ...bulkEditServices], Edits.layer(all))
+  const declarations = ListDeclarations.toLayer(() =>
+    Effect.sync(() => all.map((each) => identify(each).id))
+  )
+  const edits = partOf(
+    [...editServices, ...bulkEditServices, ListDeclarations],
+    Layer.merge(Edits.layer(all), declarations)
+  )
   if (changing.length + references.edges.length === 0) return [edits]
   return [partOf(upkeepServices, Layer.unwrap(start(options, listed, changing, node))), edits]
 }

@@ -11,7 +11,7 @@ import {
   migrated
 } from "../../../database/collection/internal/upgrades/currentForm.ts"
 import { suppliedBy } from "../../../database/collection/internal/upgrades/supplied.ts"
-import { alter } from "../../../database/node/internal/createDeclared.ts"
+import { alter } from "../../../database/node/internal/alter.ts"
 import * as Transitions from "../../../database/node/internal/transitions.ts"
 import { DbRead } from "../../../functions/DbRead.ts"
 import { DbWrite } from "../../../functions/DbWrite.ts"

@@ -4,10 +4,10 @@ import * as Schedule from "effect/Schedule"
 import * as Base from "@distri/store/state/Base"
 import * as Tree from "@distri/store/tree/Tree"
 import type { Any } from "../../../database/collection/Collection.ts"
+import * as IndexBuilds from "../../../database/collection/IndexBuilds.ts"
 import { isIndexed } from "../../../database/collection/internal/keep.ts"
 import * as Bounds from "../../../database/node/internal/bounds.ts"
 import { lacksRoomForIndex } from "../../../database/node/internal/buildSteps.ts"
-import { createDeclared } from "../../../database/node/internal/createDeclared.ts"
 import type { Host } from "../../../functions/Host.ts"
 import { sourceOf } from "../../../functions/stored/scan.ts"
 import { audit } from "../../audit.ts"
@@ -52,9 +52,11 @@ export const apply = Effect.fnUntraced(function* (
 
 /** A node builds it at its start. Returns false if the database has no room for it. */
 const buildIndex = Effect.fnUntraced(function* (host: Host, definition: Any) {
-  const stored = Tree.get((yield* host.latest).collections, definition.collection)
-  if (stored === undefined || isIndexed(definition.declaredBound!, stored.indexes)) return true
-  return yield* createDeclared(host.documents, definition).pipe(
+  const { collection, declaredBound, indexes } = definition
+  const stored = Tree.get((yield* host.latest).collections, collection)
+  if (stored === undefined || isIndexed(declaredBound!, stored.indexes)) return true
+  const index = indexes.find((each) => isIndexed(declaredBound!, [each]))!
+  return yield* IndexBuilds.run(host.documents, { _tag: "CreateIndex", collection, index }).pipe(
     Effect.as(true),
     Effect.catchIf(lacksRoomForIndex, () => Effect.succeed(false))
   )

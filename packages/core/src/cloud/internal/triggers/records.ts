@@ -4,8 +4,6 @@
  */
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
-import * as Stream from "effect/Stream"
-import * as SubscriptionRef from "effect/SubscriptionRef"
 import * as Base from "@distri/store/state/Base"
 import type { State } from "@distri/store/state/State"
 import * as Tree from "@distri/store/tree/Tree"
@@ -15,11 +13,10 @@ import { findStoredExpiry } from "../../../database/node/internal/triggerGate.ts
 import * as Records from "../../../database/node/internal/triggerRecords.ts"
 import { changeOf, isAlike, type Voice } from "../../../database/node/pure/TriggersInForce.ts"
 import * as Host from "../../../functions/Host.ts"
-import { LogMember } from "../../../log/LogMember.ts"
-import { NodeTable } from "../../../nodes/NodeTable.ts"
 import type { NodeId } from "../../../rpc/UpdateInfo.ts"
 import { CurrentStart } from "../../../StartProgress.ts"
-import { makeIsUnsure, meetingMs } from "../otherNodes.ts"
+import { meetingMs } from "../otherNodes.ts"
+import * as RunningNodes from "../runningNodes.ts"
 import * as Survey from "./survey.ts"
 
 const { inForce, quote, recordsIn, withRecord } = Records
@@ -68,18 +65,10 @@ const watch = Effect.fnUntraced(function* (
   /** The collections that may have had a write without this node's triggers. */
   const unseen = new Set(triggers.sources.filter((id) => hasDocuments(host.current(), id)))
   const survey = yield* Survey.make(node, triggers)
-  const mayMissNodes = yield* makeMayMissNodes(host, unseen.size === 0)
-  yield* SubscriptionRef.changes((yield* NodeTable).nodes).pipe(
-    Stream.map((views) =>
-      [...views.values()]
-        .filter(Survey.mayWrite)
-        .map(({ info }) => `${info.node} ${info.incarnation} ${info.state}`)
-        .join()
-    ),
-    Stream.changes,
-    Stream.runForEach(() => hasChanged.open),
-    Effect.forkScoped
-  )
+  // A new cloud need not wait for compute-only nodes. One that it misses only has to redirect.
+  const isNew = !host.isExternal && recordsIn(host.current()) === undefined && unseen.size === 0
+  const mayMissNodes = yield* RunningNodes.makeMayMissNodes(host, isNew)
+  yield* RunningNodes.onChange(hasChanged)
   let said: ReadonlyArray<string> = []
   const report = makeReport(host, unseen)
   /** Returns whether only a change can lead to another decision. */
@@ -118,24 +107,6 @@ const hasDocuments = ({ collections }: State, id: string) => {
   const stored = Tree.get(collections, id)
   return stored !== undefined && Base.size(stored) > 0
 }
-
-/** A node that has just started may not have met all others yet. */
-const makeMayMissNodes = Effect.fnUntraced(function* (host: Host.Host, isEmpty: boolean) {
-  const isUnsure = yield* makeIsUnsure(host.node as NodeId)
-  // A new cloud need not wait for compute-only nodes. One that it misses only has to redirect.
-  const isNew = !host.isExternal && recordsIn(host.current()) === undefined && isEmpty
-  const [{ status }, { nodes }, startMs] = [yield* LogMember, yield* NodeTable, host.elapsedMs()]
-  const isUnmet = (node: string) => {
-    const view = SubscriptionRef.getUnsafe(nodes).get(node as NodeId)
-    return node !== host.node && !(view && Survey.mayWrite(view))
-  }
-  return Effect.map(
-    status,
-    ({ learners, voters }) =>
-      (!isNew && isUnsure()) ||
-      (host.elapsedMs() - startMs < meetingMs && [...voters, ...learners].some(isUnmet))
-  )
-})
 
 /** Fails if another node has changed the record since `state`. */
 const update = Effect.fnUntraced(function* (

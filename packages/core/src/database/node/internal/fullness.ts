@@ -10,7 +10,7 @@ import { CurrentStart } from "../../../StartProgress.ts"
 import { amountsOf, type Capacity, type Limit, limitNames } from "../pure/Capacity.ts"
 import * as Forecast from "../pure/Forecast.ts"
 import { type Limits, measure, type Usage, usageOf } from "./limits.ts"
-import { boundsCollection } from "./systemCollections.ts"
+import { boundsCollection, declarationsCollection } from "./systemCollections.ts"
 import { makeWarn } from "./warnings.ts"
 
 export interface Fullness extends Usage {
@@ -45,7 +45,7 @@ const fullnessOf = (
   const largest = Array.from(Tree.entries(state.collections), ([, collection]) =>
     sizeOf(collection)
   )
-    .filter(({ documents }) => documents > 0)
+    .filter(({ documents, name }) => documents > 0 && name !== declarationsCollection)
     .toSorted((a, b) => b[by] - a[by])
     .slice(0, largestMax)
   const bounds = Tree.get(state.collections, boundsCollection)?.documents

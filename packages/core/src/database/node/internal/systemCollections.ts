@@ -17,6 +17,9 @@ export const boundsCollection = `${systemPrefix}bounds-v1`
 /** The triggers that are in force (`triggerRecords.ts`). */
 export const triggersCollection = `${systemPrefix}triggers-v1`
 
+/** The releases that declare each collection (`cloud/internal/declarations/records.ts`). */
+export const declarationsCollection = `${systemPrefix}declarations-v1`
+
 /** Lifts a collection's bound. Any writer may send it, as a restore must: it only stops deletes (KP7). */
 export const liftBound = (id: string) =>
   ({ _tag: "DeleteDocument", collection: boundsCollection, id }) as const

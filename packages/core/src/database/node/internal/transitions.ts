@@ -20,16 +20,13 @@ import type { State } from "@distri/store/state/State"
 import * as Tree from "@distri/store/tree/Tree"
 import { equals } from "@distri/store/value/Compare"
 import type { DocumentSchema } from "../../collection/Collection.ts"
-import { declaredFieldsOf, schemaAt } from "../../collection/internal/schemaFields.ts"
+import { schemaAt } from "../../collection/internal/schemaFields.ts"
 import { fieldOf } from "../../collection/internal/upgrades/differences.ts"
 import { type Any, chainOf, stepOf } from "../../collection/internal/upgrades/Step.ts"
 import type { Description } from "../../protocol/Documents.ts"
+import { interimName, prefix } from "../pure/Declarations.ts"
 
 export type Index = Description["indexes"][number]
-
-/** Begins the name of an index that only the interim definition has. */
-export const prefix = "distri--next-"
-const nameMaxLength = 64
 
 export const storedIn = ({ collections }: State, { collection }: Any): Description | undefined => {
   const found = Tree.get(collections, collection)
@@ -53,19 +50,18 @@ export const isRetired = (definition: Any, key: string): boolean =>
   definition.expires !== key &&
   !definition.indexes.some(({ keys }) => keys.map(pathOf).includes(pathOf(key)))
 
-/** Nothing in the definition names its top-level field. */
-export const isUnknown = (definition: Any, key: string): boolean => {
-  const { document, expires = "_id", indexes } = definition
-  const field = fieldOf(key)
-  return (
-    declaredFieldsOf(document.ast) !== undefined &&
-    ![document, ...earlierSchemasOf(definition)].some((schema) => declares(schema, field)) &&
-    ![expires, ...indexes.flatMap(({ keys }) => keys)].map(fieldOf).includes(field)
-  )
-}
+export const migrationAdvice = `that index belongs to an earlier schema, and "distri migrate" removes it`
+
+/** An upgrade that spreads its input keeps a removed field. Its index holds until the migration, for a rollback. */
+export const explainDuplicate = (state: State, definition: Any, name: string) =>
+  storedIn(state, definition)
+    ?.indexes.find((each) => each.name === name)
+    ?.keys.some((key) => isRetired(definition, key))
+    ? migrationAdvice
+    : undefined
 
 /** A unique index that exempts the documents without those of its paths that `mayLack` selects. */
-export const sparse = (index: Index, mayLack: (key: string) => boolean): Index => {
+const sparse = (index: Index, mayLack: (key: string) => boolean): Index => {
   const lacking = index.keys.filter(mayLack)
   // The store exempts a document that lacks all paths.
   if (!index.unique || index.keys.length === 1 || lacking.length === 0 || lacking.some(isSparse))
@@ -133,6 +129,19 @@ export const interim = (stored: Description, definition: Any): Any => {
   return Object.assign(Object.create(definition), wanted)
 }
 
+/** What this release needs for now, and `stored` without the keys that would refuse its documents. */
+export const wantedBy = (definition: Any, actual: Description) => {
+  const stored = { ...actual, indexes: actual.indexes.map((index) => relaxed(definition, index)) }
+  const { bytesMax, documentsMax, expires, indexes } = interim(actual, definition)
+  const own: Description = {
+    indexes,
+    ...(definition.expires !== undefined && { expires: expires! }),
+    ...(documentsMax !== undefined && { documentsMax }),
+    ...(bytesMax !== undefined && { bytesMax })
+  }
+  return { own, stored }
+}
+
 /** `$sparse` on a field that every document of this release has makes no difference to it. */
 const afterRollback = (stored: Description, { document }: Any, declared: Index): Index => {
   const isRequired = (key: string) => {
@@ -159,7 +168,7 @@ const forBothReleases = (stored: Description, definition: Any) => {
   for (const declared of definition.indexes) {
     const isBuilt = stored.indexes.some(({ keys, unique }) => unique && equals(keys, declared.keys))
     const index = isBuilt ? declared : forNewDocuments(definition, declared)
-    const name = (prefix + index.name).slice(0, nameMaxLength)
+    const name = interimName(index.name)
     const isRenamed =
       retired.some((each) => each.name === index.name) ||
       stored.indexes.some((each) => each.name === name && equals(each.keys, index.keys))

@@ -159,7 +159,7 @@ const check = (trigger: Trigger, others: ReadonlyArray<Trigger>) => {
     throw reject("is not possible, because Distri writes that collection directly")
   if (source.expires !== undefined && on.includes("delete"))
     throw reject(
-      `would miss the documents that expire, because an expiry is not a write; replace expires with keep or a job, and remove the stored expiry with: distri db index ${source.collection} --expires "". Or leave out deletes with ${history ? `on: ["add", "update"]` : `{ name: "${name}", on: ["add", "update"] }`}`
+      `would miss the documents that expire, because an expiry is not a write; replace expires with keep or a job. Or leave out deletes with ${history ? `on: ["add", "update"]` : `{ name: "${name}", on: ["add", "update"] }`}`
     )
 }
 

@@ -1,0 +1,169 @@
+/** Checks a new declaration of a collection against what is stored, before the node changes anything (DB86, DB87). */
+import * as Cause from "effect/Cause"
+import * as Data from "effect/Data"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import { parsePath } from "@distri/store/filter/Path"
+import type { Query } from "@distri/store/query/Query"
+import * as Base from "@distri/store/state/Base"
+import * as IndexKeys from "@distri/store/state/IndexKeys"
+import type { State } from "@distri/store/state/State"
+import { expiryOf } from "@distri/store/state/toStored"
+import * as Tree from "@distri/store/tree/Tree"
+import { equals } from "@distri/store/value/Compare"
+import type { Document } from "@distri/store/value/Value"
+import type { Any } from "../../../database/collection/Collection.ts"
+import * as DocumentCodec from "../../../database/collection/internal/documentCodec.ts"
+import { currentForm } from "../../../database/collection/internal/upgrades/currentForm.ts"
+import {
+  suppliedBy,
+  uniqueOnSupplied
+} from "../../../database/collection/internal/upgrades/supplied.ts"
+import { pathOf, storedIn, wantedBy } from "../../../database/node/internal/transitions.ts"
+import { type Index, target } from "../../../database/node/pure/Declarations.ts"
+import type { Found } from "../../../database/protocol/Documents.ts"
+import type { Host } from "../../../functions/Host.ts"
+import { CurrentStart } from "../../../StartProgress.ts"
+import { identify, releasesIn } from "./records.ts"
+import { throughOutages } from "./throughOutages.ts"
+
+/** Only `detail` may quote the contents of a document. */
+export class Refused extends Data.TaggedError("Refused")<{
+  readonly collection: string
+  readonly problem: string
+  readonly fix: string
+  readonly detail?: string
+}> {
+  override get message() {
+    const { collection, detail, fix, problem } = this
+    return `this release cannot start, because "${collection}" ${problem}. ${fix}${detail ? `\n${detail}` : ""}`
+  }
+}
+
+const onPrevious = "while the previous release runs"
+
+export const duplicates = (collection: string, index: string, id: string) =>
+  new Refused({
+    collection,
+    problem: `has duplicates in the new unique index "${index}", such as "${id}"`,
+    fix: `Change or delete them ${onPrevious}, and deploy again`
+  })
+
+const isNewUniqueIn = (indexes: ReadonlyArray<Index>) => (index: Index) =>
+  index.unique && !indexes.some(({ keys, unique }) => unique && equals(keys, index.keys))
+
+/** Fails with `Refused`. Reads the documents only if the schema or the expiry is new. */
+export const check = Effect.fnUntraced(function* (host: Host, state: State, definition: Any) {
+  const { collection } = definition
+  const stored = storedIn(state, definition)
+  if (stored === undefined) return
+  const [{ own, stored: base }, retired] = [
+    wantedBy(definition, stored),
+    releasesIn(state, definition)
+  ]
+  const final = target(base, { own, others: [], retired, addsExpiry: true })
+  const command = `distri db index ${collection}`
+  const undeclared = (what: string, line: string, flags: string) =>
+    new Refused({
+      collection,
+      problem: `has ${what}, which this release does not declare`,
+      fix: `To keep it, declare ${line}. Otherwise run "${command} ${flags}" ${onPrevious}`
+    })
+  if (final.expires !== own.expires)
+    return yield* undeclared(
+      `an expiry by "${final.expires}"`,
+      `expires: "${final.expires}"`,
+      `--expires ${own.expires ?? "''"}`
+    )
+  const extra = final.indexes.find(isNewUniqueIn(own.indexes))
+  if (extra !== undefined)
+    return yield* undeclared(
+      `the unique index "${extra.name}"`,
+      `the index { name: "${extra.name}", keys: ${JSON.stringify(extra.keys)}, unique: true }`,
+      `--drop ${extra.name}`
+    )
+
+  const expires = own.expires === stored.expires ? undefined : own.expires
+  // The store cannot find the duplicates that only an upgrade or a default shows.
+  const unique = uniqueOnSupplied(definition).filter(isNewUniqueIn(stored.indexes))
+  const { schema } = identify(definition)
+  const isKnown = retired.some((each) => each.isAdmitted && each.schema === schema)
+  if (isKnown && expires === undefined && unique.length === 0) return
+  const total = Base.size(Tree.get(state.collections, collection)!)
+  const { dated, duplicate, invalid } = yield* scan(host, definition, { expires, total, unique })
+  if (!isKnown && invalid.count > 0)
+    return yield* new Refused({
+      collection,
+      problem: `has documents that do not match its schema (${invalid.count}, such as "${invalid.id}")`,
+      fix: `Make the field optional, give it a default, or add a Collection.upgrade. Or repair the documents ${onPrevious}`,
+      detail: invalid.issue
+    })
+  if (duplicate !== undefined) return yield* duplicates(collection, duplicate.index, duplicate.id)
+  if (dated > 0)
+    return yield* new Refused({
+      collection,
+      problem: `has documents that the new expiry by "${expires}" would delete (${dated})`,
+      fix: `To confirm that, run "${command} --expires ${expires}" ${onPrevious}, and deploy again`
+    })
+})
+
+interface Sought {
+  readonly expires: string | undefined
+  readonly unique: ReadonlyArray<Index>
+  readonly total: number
+}
+
+const scan = Effect.fnUntraced(function* (host: Host, definition: Any, sought: Sought) {
+  const { collection } = definition
+  const { decode } = DocumentCodec.make(definition)
+  const invalid = { count: 0, id: "", issue: "" }
+  const seen = sought.unique.map(() => new Set<string>())
+  let [done, dated] = [0, 0]
+  let duplicate: { index: string; id: string } | undefined
+  const examine = Effect.fnUntraced(function* (found: Found) {
+    const id = String(found.document["_id"])
+    const decoded = yield* Effect.exit(Effect.suspend(() => decode(found)))
+    if (Exit.isFailure(decoded) && invalid.count++ === 0) {
+      const error = Object(Cause.squash(decoded.cause))
+      Object.assign(invalid, { id, issue: error.issue ?? `the schema throws ${String(error)}` })
+    }
+    if (sought.expires === undefined && seen.length === 0) return
+    const document = (
+      suppliedBy(definition) ? yield* currentForm(definition, found) : found.document
+    ) as Document
+    if (sought.expires !== undefined && expiryOf(sought.expires, document) !== Infinity) dated += 1
+    for (const [at, index] of sought.unique.entries()) {
+      const key = keyOf(index, document)
+      if (key === undefined) continue
+      if (seen[at]!.has(key)) duplicate ??= { index: index.name, id }
+      seen[at]!.add(key)
+    }
+  })
+  const reading = Effect.gen(function* () {
+    for (let after: string | undefined = ""; after !== undefined;) {
+      const query: Query = { collection, filter: { _id: { $gt: after } } }
+      const page = yield* throughOutages(host.documents.read(query, { limit: 1000 }))
+      for (const found of page.found) yield* examine(found)
+      done += page.found.length
+      after = page.next === undefined ? undefined : String(page.found.at(-1)!.document["_id"])
+    }
+  })
+  const step = () => ({
+    doing: `checks its schemas, at ${done} of ${sought.total} documents`,
+    detail: collection,
+    isWork: true
+  })
+  yield* (yield* CurrentStart).during(step, reading)
+  return { dated, duplicate, invalid }
+})
+
+/** Undefined unless the document has exactly one value at each path. The migration reports other duplicates. */
+const keyOf = (index: Index, document: Document): string | undefined => {
+  for (const key of index.keys) {
+    const path = parsePath(pathOf(key))
+    const value = path._tag === "Issue" ? null : IndexKeys.singleValueAt(document, path)
+    if ((value ?? IndexKeys.multiValued) === IndexKeys.multiValued) return undefined
+  }
+  const found = IndexKeys.keysOf({ ...index, unique: true }, document)
+  return found._tag === "Keys" ? found.keys[0]!.slice(0, -document._id.length) : undefined
+}

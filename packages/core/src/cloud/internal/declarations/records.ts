@@ -1,0 +1,104 @@
+/**
+ * Stores, for each listed collection, the releases that may be running, oldest first. The records are a stored format.
+ *
+ * They tell a restart from a deploy, and what a release has declared from what an operator has added.
+ */
+import * as Effect from "effect/Effect"
+import { memoize } from "effect/Function"
+import * as Result from "effect/Result"
+import type { State } from "@distri/store/state/State"
+import * as Tree from "@distri/store/tree/Tree"
+import { equals } from "@distri/store/value/Compare"
+import * as Fingerprint from "@distri/store/value/Fingerprint"
+import type { Any } from "../../../database/collection/Collection.ts"
+import { declarationsCollection as collection } from "../../../database/node/internal/systemCollections.ts"
+import type { Declaration } from "../../../database/node/pure/Declarations.ts"
+import type { WriteError } from "../../../database/protocol/DatabaseError.ts"
+import { pickDefined } from "../../../database/protocol/internal/pickDefined.ts"
+import type { Host } from "../../../functions/Host.ts"
+import { fingerprintOf } from "../data/agreement.ts"
+
+export type Release = Declaration & {
+  readonly id: string
+  /** The fingerprint of its schema and upgrades. */
+  readonly schema: string
+  /** The stored documents matched it, and its restrictions have come into force. Its nodes can always restart. */
+  readonly isAdmitted: boolean
+}
+
+/** Stands for the nodes of Distri 0.6.0, which neither record nor tell what they declare. */
+export const unrecordedId = ""
+
+export const declarationOf = (source: Declaration): Declaration => ({
+  indexes: source.indexes.map(({ keys, name, unique }) => ({ name, keys, unique: !!unique })),
+  ...pickDefined(source, ["expires", "documentsMax", "bytesMax"])
+})
+
+export const identify = memoize((definition: Any) => {
+  // A recursive schema that makes new parts without end has no fingerprint.
+  const schema = Result.getOrElse(
+    Result.try(() => fingerprintOf(definition)),
+    () => "recursive"
+  )
+  const text = JSON.stringify([definition.collection, schema, declarationOf(definition)])
+  return { id: Fingerprint.of(text).toString(36), schema }
+})
+
+/** Every node has these records in memory, also with an engine. */
+const recordIn = ({ collections }: State, name: string) => {
+  const records = Tree.get(collections, collection)
+  return records && Tree.get(records.documents, name)
+}
+
+export const releasesIn = (state: State, { collection: name }: Any): ReadonlyArray<Release> =>
+  (recordIn(state, name)?.document["releases"] ?? []) as ReadonlyArray<Release>
+
+export const isAdmitted = (state: State, definition: Any): boolean =>
+  releasesIn(state, definition).some(
+    (each) => each.id === identify(definition).id && each.isAdmitted
+  )
+
+const lostRace = ["CollectionExists", "DuplicateKey", "RevisionMismatch"]
+
+const write = (host: Host, operation: Parameters<Host["write"]>[0]) =>
+  Effect.catchIf(
+    Effect.as(host.write(operation), true),
+    (error: WriteError) =>
+      lostRace.includes((error._tag === "BatchRefused" ? error.reason : error)._tag),
+    () => Effect.succeed(false)
+  )
+
+export const createRecords = (host: Host) =>
+  Effect.suspend(() =>
+    Tree.get(host.current().collections, collection)
+      ? Effect.void
+      : write(host, { _tag: "CreateCollection", collection })
+  )
+
+/** Calls `change` again if another node has written the record first. */
+export const update = Effect.fnUntraced(function* (
+  host: Host,
+  definition: Any,
+  change: (releases: ReadonlyArray<Release>) => ReadonlyArray<Release>
+) {
+  const { collection: id } = definition
+  for (;;) {
+    const state = yield* host.latest
+    const [before, ifRev] = [releasesIn(state, definition), recordIn(state, id)?.rev]
+    const document = { _id: id, releases: change(before) }
+    if (equals(document.releases, before)) return
+    const isWritten = yield* write(
+      host,
+      ifRev === undefined
+        ? { _tag: "AddDocument", collection, document }
+        : { _tag: "UpdateDocument", collection, id, ifRev, replace: document }
+    )
+    if (isWritten) return
+  }
+})
+
+/** Adds a release. One that is admitted stays so. */
+export const withRelease = (releases: ReadonlyArray<Release>, own: Release) =>
+  releases.some(({ id }) => id === own.id)
+    ? releases.map((each) => (each.id === own.id && !each.isAdmitted ? own : each))
+    : [...releases, own]

@@ -1,0 +1,192 @@
+/**
+ * Makes the stored definitions of a node's collections follow its declarations (DB21).
+ *
+ * ```
+ *   admit:   check all documents --> unique indexes and limits --> expiry --> record the release as admitted
+ *   retire:  ask the running nodes --> remove what only stopped releases have declared --> forget those releases
+ * ```
+ *
+ * Each step compares the stored definition with `Declarations.target`, so any node can continue after a crash.
+ */
+import * as Effect from "effect/Effect"
+import type { State } from "@distri/store/state/State"
+import type { Any } from "../../../database/collection/Collection.ts"
+import { storedDefinition } from "../../../database/collection/internal/createCollection.ts"
+import { uniqueOnSupplied } from "../../../database/collection/internal/upgrades/supplied.ts"
+import * as IndexBuilds from "../../../database/collection/IndexBuilds.ts"
+import { alter } from "../../../database/node/internal/alter.ts"
+import { createWithBound } from "../../../database/node/internal/bounds.ts"
+import { storedIn, wantedBy } from "../../../database/node/internal/transitions.ts"
+import * as Declarations from "../../../database/node/pure/Declarations.ts"
+import type { Host } from "../../../functions/Host.ts"
+import { check, duplicates, Refused } from "./admission.ts"
+import * as Records from "./records.ts"
+import { throughOutages } from "./throughOutages.ts"
+
+export interface Node {
+  readonly host: Host
+  /** The collections whose new unique indexes wait for their migration. Meanwhile `db` enforces them (DB70). */
+  readonly deferred: Set<Any>
+}
+
+interface Change {
+  readonly addsExpiry?: boolean
+  /** Also builds the indexes that only make reads faster. */
+  readonly addsLookups?: boolean
+  /** The ids of the releases that have stopped. */
+  readonly retired?: ReadonlyArray<string>
+}
+
+/** Undefined if the collection does not exist, or needs no change. */
+const plan = ({ deferred }: Node, state: State, definition: Any, change: Change) => {
+  const actual = storedIn(state, definition)
+  if (actual === undefined) return undefined
+  const { own, stored } = wantedBy(definition, actual)
+  const isDeferred = (index: Declarations.Index) =>
+    deferred.has(definition) &&
+    uniqueOnSupplied(definition).some((each) => Declarations.hasSameColumns(each, index)) &&
+    !stored.indexes.some((each) => each.unique && Declarations.hasSameColumns(each, index))
+  const releases = Records.releasesIn(state, definition)
+  const isRetired = ({ id }: Records.Release) => change.retired?.includes(id) === true
+  const next = Declarations.target(stored, {
+    own: { ...own, indexes: own.indexes.filter((index) => !isDeferred(index)) },
+    others: releases.filter(
+      (each) => !isRetired(each) && each.id !== Records.identify(definition).id
+    ),
+    retired: releases.filter(isRetired),
+    addsExpiry: change.addsExpiry === true
+  })
+  const wanted = change.addsLookups ? next : Declarations.withoutNewLookups(stored, next)
+  return Declarations.isSame(actual, wanted) ? undefined : wanted
+}
+
+export const apply = Effect.fnUntraced(function* (node: Node, definition: Any, change: Change) {
+  const { host } = node
+  while (plan(node, host.current(), definition, change) !== undefined) {
+    const state = yield* host.latest
+    const wanted = plan(node, state, definition, change)
+    if (wanted === undefined) return
+    // `alter` would cancel the build of another node, or of an operator.
+    if (isBuilding(state, definition)) yield* Effect.sleep("200 millis")
+    else
+      yield* alter(host.documents, definition, wanted).pipe(
+        Effect.catchIf(IndexBuilds.isCancelled, () => Effect.void),
+        Effect.catchIf(
+          (error) => error._tag === "DuplicateKey" && !node.deferred.has(definition),
+          (error) =>
+            Effect.flatMap(defer(node, definition), (is) => (is ? Effect.void : Effect.fail(error)))
+        ),
+        Effect.andThen(host.latest)
+      )
+  }
+}, throughOutages)
+
+const isBuilding = ({ builds }: State, { collection }: Any) =>
+  builds.some((each) => each._tag === "Running" && each.collection === collection)
+
+/** Outdated documents share a key if they all lack one of its fields. */
+const defer = Effect.fnUntraced(function* ({ deferred, host }: Node, definition: Any) {
+  const census = uniqueOnSupplied(definition).length > 0 && host.censuses.of(definition)
+  if (!census) return false
+  while (!(yield* census.covers(Infinity)) && census.ids.size === 0) yield* census.nextStep
+  if (census.ids.size > 0) deferred.add(definition)
+  return deferred.has(definition)
+})
+
+/** Creates the collection, unless it exists. */
+export const create = Effect.fnUntraced(function* ({ documents, ...host }: Host, definition: Any) {
+  if (storedIn(host.current(), definition) !== undefined) return
+  if (definition.declaredBound) yield* createWithBound(documents, definition)
+  yield* documents.execute({ _tag: "CreateCollection", ...storedDefinition(definition) }).pipe(
+    Effect.catchTag("CollectionExists", () => Effect.void),
+    // The node must start, to make room. A write to the collection fails, or creates it as it is declared.
+    Effect.catchTag("DatabaseFull", ({ message }) =>
+      Effect.logError(`the collection "${definition.collection}" could not be created: ${message}`)
+    )
+  )
+  yield* host.latest
+}, throughOutages)
+
+export const record = (host: Host, definition: Any, isAdmitted: boolean) =>
+  Records.update(host, definition, (releases) => {
+    const actual = storedIn(host.current(), definition)
+    const wanted = actual && wantedBy(definition, actual)
+    // An upgrade keeps the indexes of earlier schemas for a while, so it inherits them.
+    const inherited = (wanted?.own.indexes ?? []).filter(
+      (index) => !definition.indexes.some((each) => Declarations.hasSameColumns(each, index))
+    )
+    const declared = Records.declarationOf(definition)
+    const { indexes } = Records.declarationOf({ indexes: [...declared.indexes, ...inherited] })
+    const earlier = releases.length === 0 && wanted ? unrecorded(wanted) : releases
+    const own = { ...declared, indexes, ...Records.identify(definition), isAdmitted }
+    return Records.withRelease(earlier, own)
+  }).pipe(throughOutages)
+
+/** A node of Distri 0.6.0 may rely on what this release would remove. */
+const unrecorded = ({ own, stored }: ReturnType<typeof wantedBy>): Array<Records.Release> => {
+  const alone = { own, others: [], retired: [], addsExpiry: false }
+  const final = Declarations.target(stored, alone)
+  if (Declarations.isSame(final, Declarations.target(stored, { ...alone, others: [stored] })))
+    return []
+  const isOperators = (index: Declarations.Index) =>
+    !index.unique && final.indexes.some((each) => Declarations.hasSameColumns(each, index))
+  const indexes = stored.indexes.filter((index) => !isOperators(index))
+  const identity = { id: Records.unrecordedId, schema: "", isAdmitted: false }
+  return [{ ...Records.declarationOf({ ...stored, indexes }), ...identity }]
+}
+
+/** Fails with `Refused`. Each phase ends for all collections first, so a refused release has deleted nothing. */
+export const admit = Effect.fnUntraced(function* (node: Node, definitions: ReadonlyArray<Any>) {
+  const { host } = node
+  const forAll = <E extends Error, R>(phase: (definition: Any) => Effect.Effect<unknown, E, R>) =>
+    Effect.forEach(definitions, (each) => Effect.mapError(phase(each), refusalOf(each)), {
+      concurrency: "unbounded",
+      discard: true
+    })
+  yield* forAll((each) => check(host, host.current(), each))
+  yield* Effect.mapError(throughOutages(Records.createRecords(host)), refusalOf(definitions[0]!))
+  yield* forAll(
+    Effect.fnUntraced(function* (each) {
+      yield* create(host, each)
+      // If this node stops now, the others must know what to remove.
+      if (plan(node, host.current(), each, { addsExpiry: true })) yield* record(host, each, false)
+      yield* throughOutages(host.latest)
+      yield* apply(node, each, {})
+    })
+  )
+  yield* forAll((each) => apply(node, each, { addsExpiry: true }))
+  yield* forAll((each) => record(host, each, true))
+  yield* Effect.orDie(throughOutages(host.latest))
+})
+
+const refusalOf =
+  ({ collection }: Any) =>
+  (error: Error): Refused => {
+    const { _tag, id, index } = Object(error)
+    if (error instanceof Refused) return error
+    return _tag === "DuplicateKey"
+      ? duplicates(collection, index, id)
+      : new Refused({
+          collection,
+          problem: "cannot get its declared indexes, expiry and limits",
+          fix: "Change the declaration or the documents, and deploy again",
+          detail: error.message
+        })
+  }
+
+/** The record changes last, so that it still names what a crash has left over. */
+export const retire = Effect.fnUntraced(function* (
+  node: Node,
+  definition: Any,
+  retired: ReadonlyArray<string>
+) {
+  const { host } = node
+  const before = storedIn(host.current(), definition)
+  yield* apply(node, definition, { retired })
+  yield* Records.update(host, definition, (all) => all.filter(({ id }) => !retired.includes(id)))
+  const after = storedIn(yield* host.latest, definition)
+  if (before && after && !Declarations.isSame(before, after))
+    yield* Effect.logInfo(
+      `"${definition.collection}" no longer has the indexes, expiry or limits that only a stopped release declared`
+    )
+})

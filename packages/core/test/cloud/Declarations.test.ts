@@ -1,0 +1,112 @@
+/** What a node does about a stored collection that differs from its declaration. `DeclarationsModel` has deploys. */
+import { date } from "@distri/store/value/Compare"
+import { assert } from "@effect/vitest"
+import { Cause, Effect, Exit, Schema } from "effect"
+import { Collection } from "../../src/index.ts"
+import { doc } from "../database/releases.ts"
+import { type Cloud, onDisk, test } from "../functions/mutations.ts"
+
+const collection = "notes"
+const document = doc({ code: Schema.String, until: Schema.optionalKey(Schema.Date) })
+const notes = (options = {}) => Collection.make(collection, { document, ...options })
+const unique = { indexes: [{ name: "code", keys: ["code"], unique: true }] }
+
+/** Restarts the only node. `start` returns "ready" or the refusal. */
+const toolsFor = ({ client: { documents }, nodes, start }: Cloud) => {
+  let { stop } = nodes[0]!
+  return {
+    start: Effect.fnUntraced(function* (...collections: ReadonlyArray<Collection.Any>) {
+      yield* stop
+      const exit = yield* Effect.exit(start(7401, { ...onDisk, collections }))
+      if (Exit.isFailure(exit)) return Cause.pretty(exit.cause)
+      stop = exit.value.stop
+      return "ready"
+    }),
+    add: (document: {}) => documents.execute({ _tag: "AddDocument", collection, document }),
+    /** Without a record of its release, as Distri 0.6.0 does. */
+    create: (options: {}) =>
+      documents.execute({ _tag: "CreateCollection", collection, ...options }),
+    alter: (options: {}) => documents.execute({ _tag: "AlterCollection", collection, ...options }),
+    stored: documents.describe(collection),
+    count: documents.count(collection)
+  }
+}
+
+test(
+  "[DB87] an expiry that was declared but never stored deletes nothing until an operator confirms it",
+  function* (cloud) {
+    const { add, alter, count, create, start } = toolsFor(cloud)
+    yield* create({})
+    for (const ms of [1000, 8e12]) yield* add({ code: "a", until: date(ms) })
+    const Expiring = notes({ expires: "until" })
+    assert.match(
+      yield* start(Expiring),
+      /would delete \(2\).*distri db index notes --expires until/
+    )
+    assert.equal(yield* start(notes()), "ready")
+    assert.equal(yield* count, 2)
+    yield* alter({ expires: "until" })
+    assert.deepEqual([yield* start(Expiring), yield* count], ["ready", 1])
+  },
+  onDisk
+)
+
+test(
+  "[DB87] a restriction that no release has declared is neither kept nor dropped in silence",
+  function* (cloud) {
+    const { create, start, stored } = toolsFor(cloud)
+    const lookup = { name: "until", keys: ["until"] }
+    yield* create({ expires: "until", indexes: [{ ...unique.indexes[0], name: "own" }, lookup] })
+    assert.match(yield* start(notes()), /declare expires: "until".*notes --expires ''/)
+    assert.match(yield* start(notes({ expires: "until" })), /unique: true }.*notes --drop own/)
+    assert.equal(yield* start(notes({ expires: "until", ...unique })), "ready")
+    assert.equal(yield* start(notes()), "ready")
+    assert.deepEqual(yield* stored, { indexes: [{ ...lookup, unique: false }] })
+  },
+  onDisk
+)
+
+test(
+  "[DB86] a running release restarts beside an invalid document, and writes nothing",
+  function* (cloud) {
+    const { add, start } = toolsFor(cloud)
+    yield* add({ _id: "odd", code: 1 })
+    const { version } = yield* cloud.client.documents.read({ collection })
+    assert.equal(yield* start(notes(unique)), "ready")
+    // The one entry is that of the new leader.
+    assert.equal((yield* cloud.client.documents.read({ collection })).version, version + 1)
+    const Wider = notes({ ...unique, document: doc({ code: Schema.NullOr(Schema.String) }) })
+    assert.match(yield* start(Wider), /do not match its schema \(1, such as "odd"\)/)
+    assert.equal(yield* start(notes(unique)), "ready")
+  },
+  { ...onDisk, collections: [notes(unique)] }
+)
+
+test(
+  "[DB86] duplicates that only an upgrade shows stop the release",
+  function* (cloud) {
+    const { add, start } = toolsFor(cloud)
+    for (const code of ["A", "a"]) yield* add({ _id: code, code })
+    const Logins = notes({
+      document: doc({ login: Schema.String }),
+      indexes: [{ name: "login", keys: ["login"], unique: true }],
+      upgrades: [Collection.upgrade(document, ({ code }) => ({ login: code.toLowerCase() }))]
+    })
+    assert.include(yield* start(Logins), `duplicates in the new unique index "login", such as "a"`)
+  },
+  { ...onDisk, collections: [notes()] }
+)
+
+test(
+  "[DB21] running nodes remove the restrictions of a later release whose only node stays away",
+  function* (cloud) {
+    const { stored } = toolsFor(cloud)
+    const Strict = notes({ ...unique, expires: "until" })
+    const { stop } = yield* cloud.start(7402, { collections: [Strict], voter: false })
+    yield* Effect.andThen(stop, Effect.sleep("20 seconds"))
+    assert.deepEqual(yield* stored, { ...unique, expires: "until" })
+    yield* Effect.sleep("40 seconds")
+    assert.deepEqual(yield* stored, { indexes: [] })
+  },
+  { collections: [notes()] }
+)
