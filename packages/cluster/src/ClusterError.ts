@@ -20,7 +20,7 @@ export class ClusterStorageFull extends Schema.TaggedError<ClusterStorageFull>()
   { bytes: Schema.Natural, bytesMax: Schema.Finite }
 ) {
   override get message() {
-    return `messages and queues take ${this.bytes} of ${this.bytesMax} bytes, so new ones are refused; set or shorten keepFinished of ClusterDistri.layer, which deletes finished work, or raise bytesMax`
+    return `messages and queues take ${this.bytes} of ${this.bytesMax} bytes, so new ones are refused; retry or delete failed work, set or shorten keepFinished of ClusterDistri.layer, which deletes finished work, or raise bytesMax`
   }
 }
 

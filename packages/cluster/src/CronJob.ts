@@ -17,7 +17,6 @@ import * as ClusterCron from "effect/cluster/ClusterCron"
 import type { Sharding } from "effect/cluster/Sharding"
 import * as Cron from "effect/Cron"
 import * as DateTime from "effect/DateTime"
-import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Layer from "effect/Layer"
@@ -31,9 +30,11 @@ import {
   type NeedsOf,
   reserve
 } from "./internal/transact/attempts.ts"
+import { RunsLatest } from "./internal/entities/cron.ts"
 import { CurrentMessage } from "./internal/entities/entities.ts"
 import { withoutPause } from "./internal/jobs/timing.ts"
-import { retryOf } from "./internal/transact/retries.ts"
+import { textOfCause } from "./internal/storage/envelopes.ts"
+import { retryOf, unwrapped } from "./internal/transact/retries.ts"
 
 /** @category configuration */
 export interface CronJobOptions {
@@ -44,14 +45,13 @@ export interface CronJobOptions {
    * given up earlier if the wait would reach the next time.
    */
   readonly maxAttempts?: number | undefined
-  /** A run that could not begin for so long, as when the cloud was down, is skipped. Default 1 day. */
-  readonly skipIfOlderThan?: Duration.Input | undefined
 }
 
 /**
  * Runs `handler` at each time of `expression`: minute, hour, day, month and weekday, after an optional second.
  * Provide `ClusterDistri.layer` to this layer. The handler gets the time at which its run was due. It may do I/O, and
- * runs at least once for that time. `name` is stored with the runs.
+ * runs at least once for that time. Of the times that an outage has missed, the latest runs. A run that fails
+ * permanently stays until an operator retries or deletes it. `name` is stored with the runs.
  *
  * @category constructors
  */
@@ -73,13 +73,12 @@ export const make = <Body extends AnyBody>(
     attemptOf(who, () => handler(DateTime.setZone(at, zone)))
   )
   const execute = withRetries(who, cron, options.maxAttempts ?? 10, attempt)
-  const { skipIfOlderThan } = options
   // `Layer.fresh`, so that each node of one program runs it.
   return Layer.fresh(
-    Layer.provide(
-      ClusterCron.make({ name, cron, execute, skipIfOlderThan }),
-      Layer.effectDiscard(reserve("cron jobs", name))
-    )
+    Layer.provide(ClusterCron.make({ name, cron, execute, skipIfOlderThan: "1000000 days" }), [
+      Layer.effectDiscard(reserve("cron jobs", name)),
+      Layer.succeed(RunsLatest, true)
+    ])
   )
 }
 
@@ -87,11 +86,17 @@ const checkOptions = Options.checker<CronJobOptions>(
   "CronJob.make",
   {
     zone: Options.text,
-    maxAttempts: attemptCount,
-    skipIfOlderThan: Options.duration
+    maxAttempts: attemptCount
   },
   {
-    synonyms: { tz: "zone", timeZone: "zone", attempts: "maxAttempts", retries: "maxAttempts" }
+    synonyms: {
+      tz: "zone",
+      timeZone: "zone",
+      attempts: "maxAttempts",
+      retries: "maxAttempts",
+      skipIfOlderThan:
+        "the latest missed run always happens; to skip it, let the handler check its argument, the time at which the run was due"
+    }
   }
 )
 
@@ -127,6 +132,7 @@ const withRetries = Effect.fnUntraced(function* <R>(
 ) {
   const now = yield* DateTime.now
   const next = Cron.next(cron, now).getTime()
+  const message = yield* CurrentMessage
   yield* Effect.logWarning(
     `a run of ${who} has not ended by the next time of its schedule, and no other begins until it has; give slow calls a timeout`
   ).pipe(Effect.delay(next - now.epochMilliseconds), Effect.forkScoped)
@@ -138,12 +144,14 @@ const withRetries = Effect.fnUntraced(function* <R>(
       waitMs === "never" ||
       attempts >= maxAttempts ||
       (yield* DateTime.now).epochMilliseconds + waitMs >= next
-    )
+    ) {
+      if (message !== undefined) message.failure = textOfCause(unwrapped(exit.cause), undefined)
       return yield* logFailure(
         `${who} failed`,
-        `a run of ${who} failed permanently after attempt ${attempts}`,
+        `a run of ${who} failed permanently after attempt ${attempts}, until an operator retries it`,
         exit.cause
       )
+    }
     yield* logFailure(
       who,
       `attempt ${attempts} of ${who} has failed`,
@@ -151,7 +159,6 @@ const withRetries = Effect.fnUntraced(function* <R>(
       Effect.logWarning
     )
     yield* Effect.sleep(waitMs)
-    const message = yield* CurrentMessage
     if (message === undefined) continue
     message.used.clear()
     message.isRetry = true

@@ -20,7 +20,8 @@ it.each([
   ["0 6 * * *", { zone: "Europe/Berln" }, /unknown time zone "Europe\/Berln"; write/],
   ["0 6 * * *", {}, /has no time zone; write \{ zone: "UTC" \}/],
   ["0 6 * * *", { tz: "UTC" }, /"zone"/],
-  ["0 6 * * *", { ...utc, maxAttempts: 0 }, /at least 1/]
+  ["0 6 * * *", { ...utc, maxAttempts: 0 }, /at least 1/],
+  ["0 6 * * *", { ...utc, skipIfOlderThan: "1 day" }, /latest missed run always happens/]
 ])("[WF36] a cron job is refused at %s with %j", (expression, options, message) =>
   assert.throws(() => CronJob.make("report", expression, options as typeof utc, nothing), message)
 )
@@ -103,6 +104,35 @@ long(simulated)("[WF37] a node stops while a cron run waits for its next attempt
       deploy(job),
       eventually(Effect.void, () => attempts === 5)
     )
+  })
+)
+
+long(
+  simulated.each([
+    ["a stop", 1, [32, 42]],
+    ["a crash", 1, [32, 42]],
+    ["a crash during a run", 3, [2, 2, 42]]
+  ] as const)
+)("[WF118] the latest missed run happens after %s", ([outage, upSeconds, expected]) =>
+  Effect.gen(function* () {
+    const { crash, deploy } = yield* makeCloud({
+      options: { sharding: { shardsPerGroup: 3, entityTerminationTimeout: 100 } }
+    })
+    const seconds: Array<number> = []
+    const jobOf = (rest: Effect.Effect<void>) =>
+      CronJob.make("report", "2,12,22,32,42 0 0 * * *", utc, (at) =>
+        Effect.andThen(
+          Effect.sync(() => seconds.push(DateTime.getPart(at, "second"))),
+          rest
+        )
+      )
+    const untilSecond = (second: number) =>
+      Effect.flatMap(Clock.currentTimeMillis, (ms) => Effect.sleep(1000 * second - (ms % 60_000)))
+    yield* Effect.andThen(deploy(jobOf(Effect.never)), untilSecond(upSeconds))
+    yield* outage === "a stop" ? deploy(Layer.empty) : crash
+    yield* Effect.andThen(untilSecond(33), deploy(jobOf(Effect.void)))
+    yield* untilSecond(45)
+    assert.deepEqual(seconds, [...expected])
   })
 )
 

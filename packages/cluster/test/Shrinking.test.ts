@@ -70,27 +70,19 @@ long(simulated)(
       assert.deepInclude((yield* run(summary)).workflows[0]!.runs, { completed: 41, failed: 1 })
 
       yield* deploy(echo(), { keepFinished: 1000 })
-      yield* run(eventually(storedCounts, ([runs, steps]) => runs === 0 && steps === 0))
+      yield* run(eventually(storedCounts, ([runs]) => runs === 1))
+      assert.deepInclude((yield* run(summary)).workflows[0]!.runs, { completed: 0, failed: 1 })
     })
 )
 
-long(simulated)("[WF50] failed runs shrink last, but not those that a parent may need", () =>
+long(simulated)("[WF117] a failed run does not shrink, however short space is", () =>
   Effect.gen(function* () {
     const { deploy, run } = yield* makeCloud({ options: { bytesMax: 50_000 } })
-    const Parent = workflow("Parent").annotate(Workflow.SuspendOnFailure, true)
-    const parent = Parent.toLayer(() => Effect.asVoid(Echo.execute({ id: "bad child", size: 1 })))
-    yield* deploy(Layer.merge(echo(), parent))
-    yield* run(Effect.andThen(Parent.execute({ id: "a" }, { discard: true }), runEchoes("bad", 18)))
-    assert.isFalse(yield* run(isShrunk("bad1")))
-    yield* run(runEchoes("bad more", 20))
-    assert.deepEqual(yield* run(Effect.all([isShrunk("bad child"), isShrunk("bad1")])), [
-      false,
-      true
-    ])
-    assert.equal((yield* run(describeRun("bad1", "Echo"))).cause, "no luck")
-    assert.equal(yield* run(Effect.flip(Echo.execute({ id: "bad1", size: 1 }))), "no luck")
-    const { message } = yield* run(Effect.flip(steer("retry", "bad1")))
-    assert.match(message, /has shrunk to its result.*delete it and start it again/)
+    yield* deploy(echo())
+    yield* run(Effect.andThen(runEchoes("ok", 1), runEchoes("bad", 38)))
+    assert.isAbove((yield* run(summary)).space.bytes, 45_000)
+    assert.deepEqual(yield* run(Effect.all([isShrunk("ok1"), isShrunk("bad1")])), [true, false])
+    yield* run(steer("retry", "bad1"))
   })
 )
 

@@ -213,7 +213,8 @@ it.each<[string, Poll, RegExp]>([
 })
 
 it.each<[string, Parameters<typeof summaryOf>[0], ReadonlyArray<Poll>, RegExp]>([
-  ["failed work, at 80 %", { runs: { failed: 1 }, jobs: { failed: 1 }, bytes: 80 }, [], /^ok/],
+  ["a failed run, at 80 %", { runs: { failed: 1 }, bytes: 80 }, [], /^ok/],
+  ["failed jobs", { jobs: { failed: 2 } }, [], /^warning .*has failed.*Retry or delete 2 jobs/],
   [
     "81 % of the space",
     { bytes: 81 },

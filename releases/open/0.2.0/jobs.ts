@@ -9,7 +9,7 @@ import { randomUUID } from "node:crypto"
 import { same } from "../shared/assertions.ts"
 import { call } from "../shared/cloud.ts"
 import { trace, traceOf } from "../shared/traces.ts"
-import { centuries, conditionOf, Lookalikes, lookalikes } from "./values.ts"
+import { conditionOf, Lookalikes, lookalikes } from "./values.ts"
 
 class Parcels extends Queue.make(
   "parcels",
@@ -59,14 +59,10 @@ const listen = News.consume("listener", function* ({ name, values }) {
   yield* trace("news", `${name}, ${conditionOf(values)}`)
 })
 
-const tick = CronJob.make(
-  "tick",
-  "*/2 * * * * *",
-  { zone: "Europe/Berlin", skipIfOlderThan: centuries },
-  (at) =>
-    transact(function* () {
-      yield* trace("ticks", DateTime.formatIso(at))
-    })
+const tick = CronJob.make("tick", "*/2 * * * * *", { zone: "Europe/Berlin" }, (at) =>
+  transact(function* () {
+    yield* trace("ticks", DateTime.formatIso(at))
+  })
 )
 
 export const jobHandlers = Layer.mergeAll(send, announce)

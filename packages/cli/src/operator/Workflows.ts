@@ -123,6 +123,19 @@ const messageFlag = textFlag(
   "Selects a held message, as listed by distri workflows, instead of a run"
 )
 
+const cronFlag = textFlag("cron", "NAME", "Selects all failed runs of a cron job")
+
+const steerCronRuns = Effect.fnUntraced(function* (
+  action: "retry" | "delete",
+  cron: string,
+  yes: boolean
+) {
+  const what = `the failed runs of the cron job ${cron}`
+  yield* Operator.requireConfirmation(action, what, yes)
+  yield* (yield* Client).call(SteerMessage, { id: `ClusterCron/${cron}`, action })
+  yield* report({ action, cron }, `${pastTense[action]} ${what}`)
+})
+
 const cancelTakesTime =
   "A run ends only after its running step and its compensations, on a release that can read it."
 
@@ -138,12 +151,17 @@ const steer = (action: Operator.Action) =>
       id: optionalArgument("ID", `${idDescription}. Leave it out with --state`),
       ...filterFlags,
       yes: Operator.yes,
-      message: action === "cancel" ? Flag.withHidden(messageFlag) : messageFlag
+      message: action === "cancel" ? Flag.withHidden(messageFlag) : messageFlag,
+      cron: action === "cancel" ? Flag.withHidden(cronFlag) : cronFlag
     },
-    Effect.fnUntraced(function* ({ id, message, yes, ...filter }) {
+    Effect.fnUntraced(function* ({ cron, id, message, yes, ...filter }) {
       const { call } = yield* Client
       const { newerThan, olderThan, states, workflow } = filter
       const hasFilter = states.length > 0 || olderThan !== undefined || newerThan !== undefined
+      if (cron !== undefined)
+        return yield* action === "cancel" || hasFilter || (workflow ?? message) !== undefined
+          ? failCommand("--cron goes with retry or delete, and with no run, message or filter")
+          : steerCronRuns(action, cron, yes)
       if (message !== undefined) {
         if (action === "cancel")
           return yield* failCommand("a held message cannot be cancelled; retry or delete it")
@@ -178,6 +196,7 @@ const retry = steer("retry").pipe(
     "Retries runs or a held message. A held run is redelivered, a suspended run resumes, and a failed run repeats its last step, unless its compensations have run",
     "distri workflows retry Fulfil order-17",
     "distri workflows retry Fulfil --state set-aside --yes",
+    "distri workflows retry --cron report --yes",
     "distri workflows retry --message 263419853174411264"
   )
 )
@@ -187,6 +206,7 @@ const deleteCommand = steer("delete").pipe(
     "Deletes finished or held runs, or a held message. Also deletes each run's steps and finished child runs. The run's key can then be reused",
     "distri workflows delete Fulfil order-17",
     "distri workflows delete Fulfil --state completed --older-than 90d --yes",
+    "distri workflows delete --cron report --yes",
     "distri workflows delete --message 263419853174411264"
   )
 )

@@ -58,13 +58,17 @@ const paragraphs = (...texts: ReadonlyArray<string | false>) => texts.filter(Boo
 
 const indent = (text: string, width: number) => text.replaceAll("\n", `\n${" ".repeat(width)}`)
 
-export const spaceLine = ({ bytes, bytesMax, keepFinishedMs }: Work.WorkSummary["space"]) => {
+export const spaceLine = (space: Work.WorkSummary["space"]) => {
+  const { bytes, bytesMax, fullInMs, keepFinishedMs } = space
   const used = `${formatBytes(bytes)} of ${formatBytes(bytesMax)} (${Math.floor((100 * bytes) / bytesMax)} %)`
   const retention =
     keepFinishedMs === undefined
       ? "Finished work is kept indefinitely; the option keepFinished of ClusterDistri.layer deletes it."
       : `Finished work is kept for ${formatDuration(keepFinishedMs)}.`
-  return `Space: ${used}${bytes >= bytesMax ? ", so new work is refused" : ""}. ${retention}`
+  const forecast = fullInMs
+    ? ` Failed work will fill the space in ${formatDuration(fullInMs)}.`
+    : ""
+  return `Space: ${used}${bytes >= bytesMax ? ", so new work is refused" : ""}. ${retention}${forecast}`
 }
 
 export const workflowSummary = (summary: Work.WorkSummary, nowMs: number) => {
@@ -78,7 +82,8 @@ export const workflowSummary = (summary: Work.WorkSummary, nowMs: number) => {
     CRON: ({ name }) => name,
     SCHEDULE: ({ schedule = "-" }) => schedule,
     NEXT: ({ nextAt }) => bothTimes(nextAt, nowMs),
-    LAST: ({ lastAt }) => bothTimes(lastAt, nowMs)
+    LAST: ({ lastAt }) => bothTimes(lastAt, nowMs),
+    ...columnIfAny("FAILED", crons, ({ failed }) => failed)
   })
   const skippedLines = crons.flatMap(({ name, skipped }) =>
     skipped === undefined ? [] : [oneLine(`${name} skipped ${skipped}`)]
@@ -87,7 +92,7 @@ export const workflowSummary = (summary: Work.WorkSummary, nowMs: number) => {
     "HELD MESSAGE": ({ id }) => id,
     ENTITY: ({ entityId, entityType }) => excerpt(`${entityType}/${entityId}`, 40),
     REQUEST: ({ tag }) => tag,
-    STATE: ({ state }) => state,
+    STATE: ({ isFailed, state }) => (isFailed ? "failed" : state),
     AGE: ({ sentAt }) => ageOf(sentAt, nowMs),
     ...causeColumn(held)
   })
@@ -106,7 +111,7 @@ export const workflowSummary = (summary: Work.WorkSummary, nowMs: number) => {
 }
 
 /** What to do about held and failed work. */
-export const workflowHints = ({ held, workflows }: Work.WorkSummary) => {
+export const workflowHints = ({ crons, held, workflows }: Work.WorkSummary) => {
   const runHint = (state: Work.RunState, text: string) => {
     const count = sumAll(workflows.map(({ runs }) => runs[state]))
     return count > 0 && `${plural(count, "run")} ${text}: distri workflows list --state ${state}`
@@ -119,7 +124,12 @@ export const workflowHints = ({ held, workflows }: Work.WorkSummary) => {
       "After a fix: distri workflows retry --state set-aside --yes",
     held.some(({ state }) => state === "waiting") &&
       "A waiting message is delivered when a node runs a release that can read it.",
-    held.some(({ state }) => state === "set-aside") &&
+    ...crons.map(
+      ({ failed, name }) =>
+        failed !== undefined &&
+        `${plural(failed, "run")} of the cron job ${name} failed: distri workflows retry --cron ${shellWord(name)} --yes`
+    ),
+    held.some(({ isFailed, state }) => state === "set-aside" && !isFailed) &&
       "To deliver a quarantined message: distri workflows retry --message ID"
   ].filter((hint) => hint !== false)
 }

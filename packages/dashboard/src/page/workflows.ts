@@ -156,7 +156,7 @@ const part = (className: string, headings: ReadonlyArray<string>, rows: Readonly
   h("div", { class: className }, table(headings, rows))
 
 const figures = ({ backlog, space }: Summary, ageOf: (at: string) => string) => {
-  const { bytesMax, keepFinishedMs } = space
+  const { bytesMax, fullInMs, keepFinishedMs } = space
   return h(
     "dl",
     { class: "figures" },
@@ -165,6 +165,7 @@ const figures = ({ backlog, space }: Summary, ageOf: (at: string) => string) => 
       `${bytes(space.bytes)} of ${bytes(bytesMax)} (${percent(space.bytes / bytesMax)})`,
       isNearlyFull(space)
     ),
+    fullInMs !== undefined && figure("Failed work fills it in", duration(fullInMs)),
     figure(
       "Finished work is kept",
       keepFinishedMs === undefined ? "indefinitely" : duration(keepFinishedMs)
@@ -184,7 +185,14 @@ const openQueue = (name: string) => {
   return new JobsPanel(name, failed > 0 ? "failed" : waiting > 0 ? "waiting" : "pending", summary)
 }
 
-const cronRows = ({ lastAt, name, nextAt, schedule = "–", skipped }: Summary["crons"][number]) => [
+const cronRows = ({
+  failed,
+  lastAt,
+  name,
+  nextAt,
+  schedule = "–",
+  skipped
+}: Summary["crons"][number]) => [
   h(
     "tr",
     { key: `row ${name}` },
@@ -193,6 +201,19 @@ const cronRows = ({ lastAt, name, nextAt, schedule = "–", skipped }: Summary["
     labelled("Last", dateTime(lastAt)),
     labelled("Next", dateTime(nextAt))
   ),
+  failed !== undefined &&
+    h(
+      "tr",
+      { key: `failed ${name}`, class: "note" },
+      h(
+        "td",
+        { colspan: 4 },
+        h("small", { class: "over" }, `${counted(failed, "run")} failed`),
+        messageActions.buttons(`the failed runs of ${name}`, ["retry", "delete"], (action) =>
+          steer("distri/SteerMessage", { id: `ClusterCron/${name}`, action })
+        )
+      )
+    ),
   skipped &&
     h(
       "tr",
@@ -222,7 +243,8 @@ let isExpanded = false
 const heldSection = ({ held, heldCount }: Summary) => {
   const messages = isExpanded ? held : held.slice(0, collapsedMax)
   const rows = messages.flatMap((message) => {
-    const { entityId, entityType, id, sentAt, state, tag } = message
+    const { entityId, entityType, id, isFailed, sentAt, tag } = message
+    const state = isFailed ? "failed" : message.state
     const cells = [stateCell(state), labelled("Sent", dateTime(sentAt)), gistCell(message)]
     return messageRow(id, undefined, cells, `${tag} to ${entityType}/${entityId}`)
   })

@@ -286,16 +286,17 @@ const problemOfJob =
 
 const heldWork = Effect.fnUntraced(function* (ask: Ask) {
   const what = "cannot be decoded, so it is waiting"
-  const messages = (yield* ask(Workflows.SummarizeWork, undefined)).held.map(
-    ({ cause, entityType, id, state, tag }): Problem => ({
+  const { held } = yield* ask(Workflows.SummarizeWork, undefined)
+  const messages = held
+    .filter(({ isFailed }) => !isFailed)
+    .map(({ cause, entityType, id, state, tag }): Problem => ({
       rule: "WorkHeld",
       of: `the message ${entityType}.${tag}`,
       id,
       what: state === "waiting" ? what : "is quarantined",
       cause,
       cure: heldCure
-    })
-  )
+    }))
   return [...messages, ...(yield* jobsIn(ask, "waiting", "WorkHeld", what, heldCure))]
 })
 

@@ -1,32 +1,36 @@
 /**
  * Guards the runs of Effect's `ClusterCron`: a run at a time that the schedule no longer has is skipped, and so is one
  * that comes too late (`cronOrder.ts`). Every skip is reported, and a repeated run does not repeat its writes (WF15).
+ * After an outage, a `CronJob` runs the latest missed time instead of the stored one (WF118).
  *
  * A run's writes take effect at once, so that it can read them and handle their errors. Each goes with a
  * _receipt_: a document among the run's replies, whose id is a hash of the write.
  */
 import { Database } from "@distri/core/database/node/Database"
 import type { WriteError } from "@distri/core/database/protocol/DatabaseError"
+import type { Found } from "@distri/core/database/protocol/Documents"
 import type { SingleOperation } from "@distri/store/command/Command"
 import * as Clock from "effect/Clock"
 import * as ClusterCron from "effect/cluster/ClusterCron"
-import type * as Entity from "effect/cluster/Entity"
 import * as Context from "effect/Context"
 import * as Cron from "effect/Cron"
-import type * as DateTime from "effect/DateTime"
+import * as DateTime from "effect/DateTime"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
+import * as Schedule from "effect/Schedule"
 import { ShardLost } from "../../ClusterError.ts"
 import {
   fromLocalReplica,
+  getLocal,
   open,
   Replies,
+  type Request,
   Requests,
   retryTransient
 } from "../storage/collections.ts"
 import { cronPrefix } from "../storage/effectInternals.ts"
-import { dateOf, hashOf, hashOfWrites } from "../storage/envelopes.ts"
+import { dateOf, hashOf, hashOfWrites, timeOf } from "../storage/envelopes.ts"
 import type { Ownership } from "../leases/runnerStorage.ts"
 import { makeIsPassedOver } from "./cronOrder.ts"
 import * as CronZone from "./cronZone.ts"
@@ -42,13 +46,33 @@ export const CurrentRun = Context.Reference<{ write?: Write | undefined }>(
   { defaultValue: () => ({}) }
 )
 
+/** `CronJob` provides it. Effect's `ClusterCron` has its own options for missed times. */
+export const RunsLatest = Context.Reference<boolean>("@distri/cluster/RunsLatest", {
+  defaultValue: () => false
+})
+
 /** A batch has 100 operations, of which a receipt and the fence take three. */
 export const guardedOperationsMax = 97
 
-export const make = Effect.fnUntraced(function* (ownership: Ownership) {
-  const { documents } = yield* Database
+interface Run {
+  readonly entity: Parameters<Guard>[1]
+  readonly schedule: ClusterCron.CronSchedule["Service"]
+  /** The id of its request. */
+  readonly id: string
+  readonly at: Date
+  readonly runsLatest: boolean
+  /** Calls one of Effect's handlers. */
+  readonly call: (tag: "run" | "start") => Effect.Effect<void>
+}
+
+/** The causes of the runs that have just failed permanently, by request. `messageStorage.ts` stores them (WF117). */
+export type Failures = Map<string, string>
+
+export const make = Effect.fnUntraced(function* (ownership: Ownership, failures: Failures) {
+  const database = yield* Database
+  const { documents } = database
   const requests = yield* open(Requests)
-  const writerOf = yield* makeWriter(ownership)
+  const perform = yield* makePerform(ownership, failures)
   const fixZone = yield* CronZone.make
   const isPassedOver = yield* makeIsPassedOver
   const missedAfter = yield* makeMissedAfter
@@ -65,51 +89,108 @@ export const make = Effect.fnUntraced(function* (ownership: Ownership) {
     (write) => Effect.ignore(write)
   )
 
-  const withChecks = (...[handlers, { protocol, type }]: Parameters<Guard>): Handlers => {
-    const schedule = Context.getOrUndefined(protocol.annotations, ClusterCron.CronSchedule)
-    if (schedule === undefined) return handlers
+  const run = Effect.fnUntraced(function* (each: Run) {
+    const { at, call, entity, id, schedule } = each
+    const { calculateNextRunFromPrevious: runsAll, cron } = schedule
+    const { type } = entity
     const name = type.slice(cronPrefix.length)
-    const call = (tag: string, request: Entity.Request<never>) =>
-      handlers[tag]!(request) as Effect.Effect<void>
-    const run = Effect.fnUntraced(function* (request: Entity.Request<never>) {
-      const id = String(request.requestId)
-      const at = dateOf((request.payload as { dateTime: DateTime.Utc }).dateTime.epochMilliseconds)
-      if (!isScheduled(schedule.cron, at)) {
-        yield* report(name, id, `${at.toISOString()}, because its schedule has changed`)
-        // Schedules the next run, unless another run of this schedule has.
-        return yield* call("start", request)
-      }
-      const isOnSchedule = (time: Date) => isScheduled(schedule.cron, time)
-      if (!schedule.calculateNextRunFromPrevious && (yield* isPassedOver(type, id, isOnSchedule))) {
-        const times = [at, ...(yield* missedAfter(type, schedule.cron, at))]
-        yield* report(name, id, `${describeTimes(times)}, ${becauseLate}`)
-        return yield* call("start", request)
-      }
-      const isTooOld =
-        (yield* Clock.currentTimeMillis) - at.getTime() >
-        Duration.toMillis(schedule.skipIfOlderThan)
-      const current: { write?: Write | undefined } = { write: writerOf((yield* CurrentMessage)!) }
-      yield* call("run", request).pipe(
-        Effect.provideService(CurrentRun, current),
-        Effect.ensuring(Effect.sync(() => (current.write = undefined)))
-      )
-      const missed = schedule.calculateNextRunFromPrevious
-        ? []
-        : yield* missedAfter(type, schedule.cron, at)
-      if (isTooOld)
-        yield* report(name, id, `${describeTimes([at, ...missed])}, because of skipIfOlderThan`)
-      else if (missed.length > 0)
-        yield* report(name, id, `${describeTimes(missed)}, ${becauseLate}`)
-    })
-    return { ...handlers, run }
+    // `start` schedules the next run, unless another run of this schedule has.
+    const skip = (what: string) => Effect.andThen(report(name, id, what), call("start"))
+    const stored = yield* getLocal<Request>(database, Requests.collection, id)
+    if (stored?.document.retries !== undefined) return yield* perform(each, stored)
+    if (!isScheduled(cron, at))
+      return yield* skip(`${at.toISOString()}, because its schedule has changed`)
+    const missed = runsAll ? Effect.succeed([]) : missedAfter(type, cron, at)
+    if (!runsAll && (yield* isPassedOver(type, id, (time) => isScheduled(cron, time))))
+      return yield* skip(`${describeTimes([at, ...(yield* missed)])}, ${becauseLate}`)
+    const nowMs = yield* Clock.currentTimeMillis
+    if (
+      each.runsLatest &&
+      mayBeReplaced(stored?.document) &&
+      Cron.next(cron, at).getTime() <= nowMs
+    ) {
+      yield* send(entity, latestTime(cron, at, nowMs))
+      const times = describeTimes([at, ...(yield* missed)])
+      return yield* skip(`${times}, because only the latest of several missed runs happens`)
+    }
+    yield* perform(each, stored)
+    const times = yield* missed
+    if (nowMs - at.getTime() > Duration.toMillis(schedule.skipIfOlderThan))
+      yield* report(name, id, `${describeTimes([at, ...times])}, because of skipIfOlderThan`)
+    else if (times.length > 0) yield* report(name, id, `${describeTimes(times)}, ${becauseLate}`)
+  })
+
+  const withChecks = (handlers: Handlers, entity: Run["entity"], runsLatest: boolean): Handlers => {
+    const schedule = Context.getOrUndefined(entity.protocol.annotations, ClusterCron.CronSchedule)
+    if (schedule === undefined) return handlers
+    return {
+      ...handlers,
+      run: (request) =>
+        run({
+          entity,
+          schedule,
+          runsLatest,
+          id: String(request.requestId),
+          at: dateOf((request.payload as { dateTime: DateTime.Utc }).dateTime.epochMilliseconds),
+          call: (tag) => handlers[tag]!(request) as Effect.Effect<void>
+        })
+    }
   }
-  const guard: Guard = (handlers, entity) => Effect.succeed(withChecks(handlers, entity))
+  const guard: Guard = (handlers, entity) =>
+    Effect.map(RunsLatest, (runsLatest) => withChecks(handlers, entity, runsLatest))
   const prepare = ({ protocol, type }: Parameters<Guard>[1]) => {
     const schedule = Context.getOrUndefined(protocol.annotations, ClusterCron.CronSchedule)
     return schedule === undefined ? Effect.void : fixZone(type.slice(cronPrefix.length), schedule)
   }
   return { prepare, guard, skipCount: () => skipCount }
 })
+
+/** Returns the function that calls the handler of a run. */
+const makePerform = Effect.fnUntraced(function* (ownership: Ownership, failures: Failures) {
+  const { documents } = yield* Database
+  const writerOf = yield* makeWriter(ownership)
+  return Effect.fnUntraced(function* (
+    { call, id, runsLatest }: Run,
+    stored: Found<Request> | undefined
+  ) {
+    const message = (yield* CurrentMessage)!
+    message.isRetry = stored?.document.retries !== undefined
+    if (runsLatest && stored !== undefined && !stored.document.hasBegun) {
+      const marking = documents.execute(updateOf(stored, { set: { hasBegun: true } }))
+      // Without the mark, a crash could let a later time replace this run.
+      yield* Effect.ignore(marking)
+    }
+    const current: { write?: Write | undefined } = { write: writerOf(message) }
+    yield* call("run").pipe(
+      Effect.provideService(CurrentRun, current),
+      Effect.ensuring(Effect.sync(() => (current.write = undefined)))
+    )
+    if (message.failure === undefined) failures.delete(id)
+    else failures.set(id, message.failure)
+  })
+})
+
+/** A run that was stored when it was already due is itself a replacement. Replacing it too could go on for ever. */
+const mayBeReplaced = (run: Request | undefined) =>
+  run !== undefined && !run.hasBegun && !run.receipts && timeOf(run._id) < run.deliverAt
+
+/** The last time up to `nowMs`. A time that a change of the clocks has moved is found only from an earlier one. */
+const latestTime = (cron: Cron.Cron, after: Date, nowMs: number): Date => {
+  const from = dateOf(Math.max(after.getTime(), Cron.prev(cron, nowMs).getTime() - 1000))
+  return timesAfter(cron, from, nowMs).at(-1)!
+}
+
+/** Schedules a run as Effect does, so that a time which is already stored is not added twice. */
+const send = (entity: Run["entity"], time: Date) =>
+  Effect.flatMap(entity.client, (clientOf) => {
+    const { run } = clientOf(time.toISOString()) as unknown as { readonly run: SendRun }
+    return run({ dateTime: DateTime.fromDateUnsafe(time) }, { discard: true })
+  }).pipe(Effect.sandbox, Effect.retry(Schedule.spaced("1 second")), Effect.orDie)
+
+type SendRun = (
+  payload: object,
+  options: { readonly discard: true }
+) => Effect.Effect<void, unknown>
 
 const becauseLate = "because the run before began or ended too late"
 

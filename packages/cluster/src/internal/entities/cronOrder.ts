@@ -20,17 +20,18 @@ import type { Mailbox } from "./suspects.ts"
 const lookAgainMs = 1000
 const endedReadMax = 20
 
-const toPending = ({ document, rev }: Found<Request>): Pending => ({
+export const toPending = ({ document, rev }: Found<Request>): Pending => ({
   request: document,
   position: document.position ?? rev,
   rev
 })
 
 const makeReads = Effect.map(open(Requests), ({ read }) => ({
-  pending: (entityType: string) =>
-    Effect.map(read({ filter: { isPending: true, entityType } }, fromLocalReplica), ({ found }) =>
-      found.map(toPending)
-    ),
+  /** Without those that are set aside, which could fill the page. */
+  pending: (entityType: string) => {
+    const filter = { isPending: true, entityType, "held.state": { $ne: "set-aside" } } as const
+    return Effect.map(read({ filter }, fromLocalReplica), ({ found }) => found.map(toPending))
+  },
   /** The latest first. */
   ended: (entityType: string) =>
     Effect.map(

@@ -38,6 +38,8 @@ export interface Message {
   readonly used: Set<string>
   /** Of a cron run: an earlier attempt has failed. */
   isRetry?: boolean
+  /** Of a cron run: why it has failed permanently. */
+  failure?: string
 }
 
 /** The message that the handler of an entity handles. A cron run is such a message too. */

@@ -36,6 +36,7 @@ import * as GroupCommit from "../storage/groupCommit.ts"
 import type { CheckQuota } from "../storage/quota.ts"
 import { notAhead } from "../storage/retentionClock.ts"
 import * as Transaction from "../storage/transaction.ts"
+import type { Failures } from "./cron.ts"
 import { type Deletion, matchesMax, replyDeletionOf } from "./deletion.ts"
 import * as Delivery from "./delivery.ts"
 import type { MessageReads } from "./messageReads.ts"
@@ -51,6 +52,7 @@ export interface Options extends Screening.Options {
   readonly reads: MessageReads
   readonly deletion: Deletion
   readonly checkQuota: CheckQuota
+  readonly cronFailures?: Failures
   readonly retention: {
     readonly deleteExpired: (beforeMs: number, workflow: string) => Effect.Effect<number, Error>
   }
@@ -229,7 +231,7 @@ const makeSaveControl = Effect.gen(function* () {
   }, toPersistenceError)
 })
 
-const makeSaveReply = Effect.fnUntraced(function* ({ ownership, reads }: Options) {
+const makeSaveReply = Effect.fnUntraced(function* ({ cronFailures, ownership, reads }: Options) {
   const { documents } = yield* Database
   // Not the one of requests, which a full database would take along with a reply.
   const inGroup = yield* GroupCommit.make
@@ -243,6 +245,14 @@ const makeSaveReply = Effect.fnUntraced(function* ({ ownership, reads }: Options
     // These operations make the batch fail if this runner no longer owns the shard (WF3).
     const fencingChecks = ownership.fence(shard)
     if (fencingChecks === undefined) return yield* new ShardLost({ shard })
+    const cause = cronFailures?.get(requestId)
+    // A failed cron run gets no reply. It stays pending, so that an operator can retry it with its receipts (WF117).
+    if (cause !== undefined) {
+      const held = { state: "set-aside", cause, isFailed: true }
+      const hold = updateOf(request, { set: { held }, if: { isPending: true } })
+      yield* inGroup({ checks: fencingChecks, operations: [hold], length: cause.length })
+      return void cronFailures!.delete(requestId)
+    }
     // The final reply sorts after all chunks.
     const sequence = reply._tag === "Chunk" ? reply.sequence : Number.MAX_SAFE_INTEGER
     const document = { _id: id, request: requestId, sequence, reply: replyJson }

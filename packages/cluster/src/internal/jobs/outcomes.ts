@@ -207,7 +207,7 @@ const giveUp = Effect.fnUntraced(function* (
     `${what} failed permanently, until an operator retries it${andHandler}${andKey}${andSchedule}: ${cause}`
   )
   const attempts = failure ? job.attempts : Math.min(job.attempts - 1, options.maxAttempts)
-  // Once a job has ended, `at` is its end time, by which it is deleted.
+  // Once a job has ended, `at` is its end time.
   const failed = (text: string) => ({
     set: { state: "failed", cause: shorten(text), attempts },
     unset: ["waits"],

@@ -104,6 +104,11 @@ const registerGauges = (
     sum(({ heldCount }) => [heldCount])
   )
   gauge(
+    "distri.cron.failed",
+    "Cron runs that have failed permanently.",
+    sum(({ crons }) => crons.map(({ failed = 0 }) => failed))
+  )
+  gauge(
     "distri.workflows.storage.utilization",
     "The used part of bytesMax.",
     sum(({ space }) => [space.bytes / space.bytesMax])

@@ -1,6 +1,7 @@
 /**
  * Makes room, on one node. It deletes finished work after `keepFinished`, and old cron runs in any case (WF10). When
- * space is short, it shrinks finished work (WF50). Both sleep while nothing changes and nothing expires.
+ * space is short, it shrinks finished work (WF50). Both spare failed work (WF117), and sleep while nothing changes
+ * and nothing expires.
  */
 import { Database } from "@distri/core/database/node/Database"
 import type { Found } from "@distri/core/database/protocol/Documents"
@@ -40,8 +41,8 @@ const cronRunsKept = 20
 /** An ended cron run blocks its time, which a node whose clock is behind may schedule again. */
 const cronKeepMs = 60_000
 const cronRunsPerPass = 10_000
-/** How full the store is when work shrinks. A failed run can then no longer be retried, so it goes last. */
-const shrinkAt = { completed: 0.6, failed: 0.85 }
+/** How full the store is when work shrinks. */
+const shrinkAt = 0.6
 const shrinkEveryMs = 250
 
 /** Returns the task. */
@@ -87,26 +88,20 @@ const makeLoop = Effect.fnUntraced(function* <E extends Error>(
 
 const makeShrink = Effect.fnUntraced(function* (options: Options) {
   const { bytesMax, jobRetention, retention } = options
-  const { barrier } = yield* Database
   const measure = yield* makeMeasure(bytesMax)
   const sweep = yield* Sweep.make
   const { toShrink } = retention
-  const isBelow = (limit: number) => Effect.map(measure, ({ fill }) => fill < limit)
+  const isEnough = Effect.map(measure, ({ fill }) => fill < shrinkAt)
   // A page is about a hundredth of a small store.
   const pageSize = Math.ceil(Math.min(400, bytesMax / 100_000))
 
   return Effect.fnUntraced(function* (hasNews: boolean) {
-    const isEnough = isBelow(shrinkAt.completed)
     if (yield* isEnough) return Infinity
     const pass = { beforeMs: Infinity, hasNews, pageSize, isEnough }
     for (const range of yield* jobRetention.toDrop) yield* sweep(range, pass)
     yield* sweep(toShrink("completed"), pass)
     yield* sweep(toShrink("cancelled"), pass)
-    const forFailed = { ...pass, isEnough: isBelow(shrinkAt.failed) }
-    if (yield* forFailed.isEnough) return Infinity
-    // A node that is behind could take a parent for ended that an operator has retried.
-    yield* barrier
-    return yield* sweep(toShrink("failed"), forFailed)
+    return Infinity
   })
 })
 
@@ -143,8 +138,7 @@ const makeExpire = Effect.fnUntraced(function* (options: Options) {
     const nextEndMs = Math.min(
       yield* sweepAll(retention.toDelete(pass.beforeMs), pass),
       yield* sweepAll(ofEntities.map(messagesTo), pass),
-      yield* sweepAll(yield* jobRetention.toDelete("completed"), pass),
-      yield* sweepAll(yield* jobRetention.toDelete("failed"), pass)
+      yield* sweepAll(yield* jobRetention.toDelete("completed"), pass)
     )
     return nextEndMs === 0 ? 0 : nextEndMs + keepMs
   })

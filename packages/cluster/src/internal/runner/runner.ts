@@ -83,13 +83,14 @@ export const makeParts = Effect.fnUntraced(function* ({
     reads,
     store,
     retention,
+    cronFailures: new Map<string, string>(),
     queueSchemas: new Map<string, Schema.Top>(),
     deletion: yield* Deletion.make(retention),
     jobRetention: yield* JobRetention.make(retention)
   }
   const messages = yield* Messages.make(shared)
   const queues = yield* Queues.make({ ...shared, leaseMs })
-  const cron = yield* Cron.make(ownership)
+  const cron = yield* Cron.make(ownership, shared.cronFailures)
   return { ...shared, runnerStorage, messages, storage: messages.storage, queues, cron }
 })
 

@@ -98,9 +98,16 @@ export class Requests extends Collection.make(`${prefix}requests`, {
     /** The id of the latest interrupt. */
     interrupt: optional(Schema.String),
     ...workFields,
-    /** Why it cannot go on. `by`, of an old run: the process that could not replay it. */
+    /** Why it cannot go on. */
     held: optional(
-      Schema.Struct({ state: HeldState, cause: Schema.String, by: optional(Schema.String) })
+      Schema.Struct({
+        state: HeldState,
+        cause: Schema.String,
+        /** Of an old run: the process that could not replay it. */
+        by: optional(Schema.String),
+        /** Of a cron run that is set aside: it has failed permanently, without a crash. */
+        isFailed: optional(Schema.Boolean)
+      })
     ),
     /** How often an operator has asked for another delivery. */
     retries: optional(Schema.Number),
@@ -110,6 +117,8 @@ export class Requests extends Collection.make(`${prefix}requests`, {
     isCompensation: optional(Schema.Boolean),
     /** Of a transactional activity of an old run: the hashes of the writes that it committed when it suspended. */
     committed: optional(Schema.Array(Schema.String)),
+    /** Of a cron run: its handler has been called, so no later time may replace it. */
+    hasBegun: optional(Schema.Boolean),
     /** Of a cron run: which times were skipped, and why. */
     skipped: optional(Schema.String)
   }),

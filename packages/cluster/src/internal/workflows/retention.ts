@@ -31,25 +31,21 @@ const rangeOf = <E>(state: string, visit: (page: Page) => Effect.Effect<number, 
     visit: (page) => visit(page.map(({ document, rev }) => ({ document: expand(document), rev })))
   }) satisfies Sweep.Range<Fields, E>
 
-const endedRanges = <E>(visit: (page: Page) => Effect.Effect<number, E>) =>
-  endStates.flatMap(storedStatesOf).map((state) => rangeOf(state, visit))
+const rangesOf = <E>(
+  states: ReadonlyArray<EndState>,
+  visit: (page: Page) => Effect.Effect<number, E>
+) => states.flatMap(storedStatesOf).map((state) => rangeOf(state, visit))
 
 export const make = Effect.fnUntraced(function* (store: Store.Store) {
   const { deleteOrphan, deleteRuns, shrinkRuns } = yield* Removal.make
   const oldestOpen = yield* oldestOpenMs
   const getRun = (id: string) => Effect.map(store.getRun(id), (found) => found?.document)
 
-  /** Whether no ancestor could ask for the run again. A failed parent can be retried while its own parents keep it. */
-  const isFree = Effect.fnUntraced(function* (run: Run, beforeMs: number) {
-    const ancestors = new Set(parentsOf(run))
-    for (const id of ancestors) {
-      const ancestor = yield* getRun(id)
-      if (ancestor === undefined) continue
-      if (ancestor.ended === undefined || ancestor.at >= beforeMs) return false
-      if (mayBeReplayed(ancestor)) parentsOf(ancestor).forEach((next) => ancestors.add(next))
-    }
-    return true
-  })
+  /** Whether no parent could ask for the run again. */
+  const isFree = (run: Run, beforeMs: number) =>
+    Effect.map(Effect.forEach(parentsOf(run), getRun), (parents) =>
+      parents.every((each) => each === undefined || (!mayBeReplayed(each) && each.at < beforeMs))
+    )
   const deleteFree = (page: Page, beforeMs: number) =>
     Effect.flatMap(
       Effect.filter(page, ({ document }) => isFree(document, beforeMs), together),
@@ -58,25 +54,18 @@ export const make = Effect.fnUntraced(function* (store: Store.Store) {
   const deleteOrphans = (page: Page) =>
     Effect.map(Effect.filter(page, deleteOrphan, together), ({ length }) => length)
 
-  /** A parent needs only the result of its child. But it gets past a failed one only if that is retried. */
-  const mayShrink = ({ document: run }: Found<Run>) =>
-    run.state === "failed"
-      ? Effect.map(Effect.forEach(parentsOf(run), getRun), (all) => !all.some(mayBeReplayed))
-      : Effect.succeed(true)
-  const shrinkFree = (page: Page) =>
-    Effect.flatMap(Effect.filter(page, mayShrink, together), shrinkRuns)
-
   const sweepsByWorkflow = new Map<string, Sweep.Sweep>()
   const makeSweep = Effect.provideContext(Sweep.make, yield* Effect.context<Database>())
 
   return {
     deleteRuns,
-    toShrink: (state: EndState) => rangeOf(state, shrinkFree),
+    /** A parent needs only the result of its child. */
+    toShrink: (state: Exclude<EndState, "failed">) => rangeOf(state, shrinkRuns),
     toDelete: (beforeMs: number) => [
-      ...endedRanges((page) => deleteFree(page, beforeMs)),
+      ...rangesOf(["completed", "cancelled"], (page) => deleteFree(page, beforeMs)),
       rangeOf("orphan", deleteOrphans)
     ],
-    /** For `MessageRetention`: deletes the runs of one workflow, and returns how many. */
+    /** For `MessageRetention`: deletes the runs of one workflow, also failed ones, and returns how many. */
     deleteExpired: Effect.fnUntraced(function* (beforeMs: number, workflow: string) {
       const sweep = sweepsByWorkflow.get(workflow) ?? (yield* makeSweep)
       sweepsByWorkflow.set(workflow, sweep)
@@ -87,7 +76,8 @@ export const make = Effect.fnUntraced(function* (store: Store.Store) {
         deleted += count
         return count
       })
-      for (const range of endedRanges(visit)) yield* sweep(range, { beforeMs, hasNews: true })
+      for (const range of rangesOf(endStates, visit))
+        yield* sweep(range, { beforeMs, hasNews: true })
       return deleted
     }),
     /**

@@ -74,6 +74,8 @@ export const HeldMessage = Schema.Struct({
   entityId: Schema.String,
   tag: Schema.String,
   state: HeldState,
+  /** It is a cron run that has failed permanently. Its `state` is `set-aside`. */
+  isFailed: optional(Schema.Boolean),
   payload: Schema.String,
   sentAt: Schema.Date,
   cause: Schema.String
@@ -188,6 +190,8 @@ export const CronSummary = Schema.Struct({
   nextAt: optional(Schema.Date),
   /** The scheduled time of the last run that has ended. */
   lastAt: optional(Schema.Date),
+  /** How many runs have failed permanently. They are held messages. Absent if there is none. */
+  failed: optional(Schema.Int),
   /** What the recent runs last reported as skipped, and why. */
   skipped: optional(Schema.String)
 })
@@ -206,7 +210,9 @@ export const WorkSummary = Schema.Struct({
   space: Schema.Struct({
     bytes: Schema.Number,
     bytesMax: Schema.Number,
-    keepFinishedMs: optional(Schema.Number)
+    keepFinishedMs: optional(Schema.Number),
+    /** When failed work will have filled the space. Absent unless it grows. */
+    fullInMs: optional(Schema.Number)
   })
 })
 /** @category models */

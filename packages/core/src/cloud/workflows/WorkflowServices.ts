@@ -99,7 +99,12 @@ export class SteerRun extends Service.make("distri/SteerRun", {
   })
 }) {}
 
-/** Delivers a held message again, or deletes it. Its caller then gets a defect. @category protocols */
+/**
+ * Delivers a held message again, or deletes it. Its caller then gets a defect. The `id` `ClusterCron/NAME` means all
+ * failed runs of that cron job.
+ *
+ * @category protocols
+ */
 export class SteerMessage extends Service.make("distri/SteerMessage", {
   ...steers,
   payload: Schema.Struct({ id: Schema.String, action: Schema.Literals(["retry", "delete"]) })

@@ -114,7 +114,7 @@ function* indexProblems({ nodes }: Facts) {
 }
 
 /** The most urgent first. */
-function* workProblems({ heldCount, queues, space, workflows }: Json<WorkSummary>) {
+function* workProblems({ crons, heldCount, queues, space, workflows }: Json<WorkSummary>) {
   if (isNearlyFull(space))
     yield {
       summary:
@@ -123,14 +123,24 @@ function* workProblems({ heldCount, queues, space, workflows }: Json<WorkSummary
           : "New workflows are rejected.",
       detail: `Workflows and queues use ${percent(space.bytes / space.bytesMax)} of their space: ${space.keepFinishedMs === undefined ? "set" : "shorten"} keepFinished, or raise bytesMax.`
     }
-  const held = Object.entries({
+  const cronRuns = sum(crons.map(({ failed = 0 }) => failed)) ?? 0
+  const held = countedAll({
     run: sum(workflows.map(({ runs }) => runs.waiting + runs["set-aside"])),
     job: sum(queues.map(({ jobs }) => jobs.waiting)),
-    message: heldCount
-  }).flatMap(([noun, count]) => (count ? counted(count, noun) : []))
+    message: heldCount - cronRuns
+  })
   if (held.length > 0)
     yield { summary: "Some work is held.", detail: `${list(held)} cannot continue: see Work.` }
+  const failed = countedAll({
+    job: sum(queues.map(({ jobs }) => jobs.failed)),
+    "cron run": cronRuns
+  })
+  if (failed.length > 0)
+    yield { summary: "Some work has failed.", detail: `Retry or delete ${list(failed)}: see Work.` }
 }
+
+const countedAll = (counts: Record<string, number | undefined>) =>
+  Object.entries(counts).flatMap(([noun, count]) => (count ? counted(count, noun) : []))
 
 const cloudVerdict = (facts: Facts): Verdict => {
   const { divergentNodes, engine, error, leader, nodes } = facts
