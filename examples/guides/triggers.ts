@@ -58,7 +58,7 @@ const recount = Recounts.consume((lastId) =>
 export class Reminders extends Queue.make("reminders", Schema.String) {}
 
 const reminder = Orders.trigger("reminder", function* ({ id, after }) {
-  if (after && !after.isPaid) yield* Reminders.offer(id, { id, delay: "3 days" })
+  if (after && !after.isPaid) yield* Reminders.offer(id, { id, delay: "3 days", ifExists: "keep" })
   else yield* Reminders.withdraw(id)
 })
 

@@ -81,7 +81,7 @@ export interface Queue<Name extends string, S extends Schema.Top> {
   /**
    * Adds a job, and returns its id. In a mutation or a consumer, the job is added exactly if that commits.
    * Elsewhere on a node it is stored when this returns. A workflow offers it in a step, or with an `id`.
-   * A value that does not fit the schema is a defect, and so is a full store.
+   * A value that does not fit the schema is a defect. So are a full store, and a used `id` (see `ifExists`).
    */
   readonly offer: (value: S["Type"], options?: OfferOptions) => Effect.Effect<string>
   /**

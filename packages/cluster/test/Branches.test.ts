@@ -178,13 +178,14 @@ for (const [what, body] of [
     })
   )
 
-simulated("[WF92] a compensation that is added inside an activity is logged", () =>
+simulated("[WF92] a compensation that is added inside an activity holds the run", () =>
   Effect.gen(function* () {
     const inside = Activity.make({ name: "outer", execute: Effect.asVoid(reserve("a", 0)) })
-    const { logs, outcome, run } = yield* start(Effect.all([step("plain"), inside, verdict]))
-    yield* run(decline)
-    yield* Effect.exit(outcome)
-    assert.include(logs.join(), `the activity "outer" has added a compensation`)
+    const { deploy, id, program, run } = yield* start(Effect.all([inside, step("later")]))
+    yield* Effect.andThen(deploy(program), Effect.sleep("3 seconds"))
+    const { cause } = yield* run(untilState(id, "waiting"))
+    assert.include(cause, `the activity "outer" adds a compensation`)
+    assert.deepEqual(yield* run(written), ["a"])
   })
 )
 

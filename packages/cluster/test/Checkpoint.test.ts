@@ -1,21 +1,13 @@
 import { db } from "@distri/core"
 import { assert } from "@effect/vitest"
 import { Effect, Latch } from "effect"
-import { Activity } from "effect/workflow"
 import { simulated } from "../../harness/simulated.ts"
 import { tagged } from "../../harness/tags.ts"
 import { checkpoint } from "../src/index.ts"
 import { type Commit, intercept, noReply } from "./commits.ts"
-import { inJob, inMessage, inWorkflow, type Place } from "./places.ts"
+import { inActivityOf, inJob, inMessage, inWorkflow } from "./places.ts"
 import { failureOf, makeCloud, Notes, written } from "./runners.ts"
 import { until } from "./withMutations.ts"
-
-const inActivityOf = (place: Place): Place => ({
-  ...place,
-  name: `an activity of ${place.name}`,
-  layer: (work) =>
-    place.layer(Activity.make({ name: "long", execute: Effect.orDie(Effect.asVoid(work)) }))
-})
 
 const note = (text: string) => checkpoint(db(Notes).add({ text }))
 

@@ -2,10 +2,9 @@
 import { assert } from "@effect/vitest"
 import { Effect, Layer, Schema } from "effect"
 import { simulated } from "../../harness/simulated.ts"
-import { Queue, transact } from "../src/index.ts"
+import { Queue } from "../src/index.ts"
 import { byLetter, delayClaims, jobsOf, makeCalls, steerQueue } from "./flow.ts"
 import { makeCloud } from "./runners.ts"
-import { Mails, start, until } from "./withMutations.ts"
 
 const rate = { jobs: 2, per: "1 day" } as const
 
@@ -60,24 +59,6 @@ simulated.each(["before", "after"])(
       assert.sameMembers(started(), ["b1", "b2"])
       if (when === "before") assert.equal(started()[0], "b2")
     })
-)
-
-simulated("[WF83] an offer is logged if a running job or the same mutation has taken its id", () =>
-  Effect.gen(function* () {
-    const { log, mutate } = yield* start((id) =>
-      transact(() => Effect.asVoid(Mails.offer(id, { id })))
-    )
-    const later = { id: "twice", delay: "1 day" } as const
-    yield* mutate(
-      Effect.all([
-        Mails.offer("a", later),
-        Mails.offer("b", later),
-        Mails.offer("own", { id: "own" })
-      ])
-    )
-    yield* until(() => /"own" .* is running, so a new offer/.test(log()))
-    assert.match(log(), /"twice" .* exists with another value/)
-  })
 )
 
 simulated("[WF95] survivors that race to revoke a claim log no error", () =>

@@ -318,7 +318,7 @@ simulated("[WF18] retry repeats a race that has failed", () =>
   })
 )
 
-const compensating = (value: string | number) => {
+const compensating = (value: string | number, refunds: Array<string>) => {
   const success = (typeof value === "string" ? Schema.String : Schema.Int) as Schema.Codec<
     unknown,
     unknown
@@ -326,7 +326,7 @@ const compensating = (value: string | number) => {
   return Flow.toLayer(() =>
     Effect.all(
       [
-        Flow.withCompensation(step("pay"), () => write("refund")),
+        Flow.withCompensation(step("pay"), () => Effect.sync(() => void refunds.push("refund"))),
         Activity.make({ name: "quote", success, execute: Effect.succeed(value) }),
         nap(60_000)
       ],
@@ -340,11 +340,15 @@ simulated(
   () =>
     Effect.gen(function* () {
       const { deploy, run } = yield* makeCloud()
-      yield* deploy(compensating("text"))
+      const refunds: Array<string> = []
+      yield* deploy(compensating("text", refunds))
       yield* run(Flow.execute({ id: "a" }, { discard: true }))
-      yield* Effect.delay(deploy(compensating(7)), 1000)
+      yield* Effect.delay(deploy(compensating(7, refunds)), 1000)
       yield* Effect.andThen(run(steer("cancel")), Effect.sleep(3000))
-      yield* Effect.andThen(deploy(compensating("text")), run(untilState("a", "cancelled")))
-      assert.deepEqual(yield* run(written), ["pay", "refund"])
+      yield* Effect.andThen(
+        deploy(compensating("text", refunds)),
+        run(untilState("a", "cancelled"))
+      )
+      assert.deepEqual([...(yield* run(written)), ...refunds], ["pay", "refund"])
     })
 )

@@ -12,6 +12,8 @@ import { failureOf, makeCloud, Notes, summary, write, written } from "./runners.
 
 const utc = { zone: "UTC" }
 const nothing = () => Effect.void
+const untilSecond = (second: number) =>
+  Effect.flatMap(Clock.currentTimeMillis, (ms) => Effect.sleep(1000 * second - (ms % 60_000)))
 
 it.each([
   ["0 6 * *", utc, /cannot run at "0 6 \* \*".*write minute, hour, day, month and weekday/],
@@ -126,8 +128,6 @@ long(
           rest
         )
       )
-    const untilSecond = (second: number) =>
-      Effect.flatMap(Clock.currentTimeMillis, (ms) => Effect.sleep(1000 * second - (ms % 60_000)))
     yield* Effect.andThen(deploy(jobOf(Effect.never)), untilSecond(upSeconds))
     yield* outage === "a stop" ? deploy(Layer.empty) : crash
     yield* Effect.andThen(untilSecond(33), deploy(jobOf(Effect.void)))

@@ -21,15 +21,15 @@ long(simulated)("[WF81] after a start, no run overtakes one that is overdue", ()
   Effect.gen(function* () {
     const { deploy, logs } = yield* makeCloud()
     const events: Array<string> = []
-    const job = ticking(events, (second) => (second === 2 ? 3000 : 10))
+    const job = ticking(events, (second) => (second === 4 ? 3000 : 10))
     yield* Effect.andThen(deploy(job), deploy(Layer.empty))
     yield* Effect.andThen(Effect.sleep("4 seconds"), deploy(job))
     yield* eventually(Effect.void, () => events.includes("8 ends"))
-    assert.deepEqual(events, ["2 begins", "2 ends", "8 begins", "8 ends"])
+    assert.deepEqual(events, ["4 begins", "4 ends", "8 begins", "8 ends"])
     const skips = logs.filter((line) => line.includes("skipped"))
     assert.deepEqual(
-      skips.map((line) => /:0(\d)\.000Z, because the run before/.exec(line)?.[1]),
-      ["4", "6"]
+      skips.map((line) => /:0(\d)\.000Z, because/.exec(line)?.[1]),
+      ["2", "6"]
     )
   })
 )

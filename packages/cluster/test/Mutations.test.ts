@@ -130,9 +130,15 @@ test("a workflow starts once for its idempotency key", function* ({ run, settle 
 
 test("a job has the ids and delays of the queue's own offer", function* ({ queue, run, settle }) {
   yield* queue.offer("first", { id: "1" })
-  assert.equal(yield* run(ClusterDistri.offer(Mails, "duplicate", { id: "1" })), "ok")
+  assert.equal(yield* run(ClusterDistri.offer(Mails, "first", { id: "1" })), "ok")
+  assert.equal(yield* run(ClusterDistri.offer(Mails, "other", { id: "1" })), "ServiceFailed")
+  assert.equal(
+    yield* run(ClusterDistri.offer(Mails, "never", { delay: Infinity })),
+    "ServiceFailed"
+  )
+  assert.equal((yield* Effect.exit(queue.offer("never", { delay: Infinity })))._tag, "Failure")
   yield* run(ClusterDistri.offer(Mails, "later", { id: "2", delay: "5 seconds" }))
-  yield* queue.offer("duplicate", { id: "2" })
+  yield* queue.offer("duplicate", { id: "2", deduplicate: "untilRemoved" })
   assert.deepEqual(yield* settle, ["first"])
   assert.deepEqual(yield* settle, ["later"])
   yield* run(ClusterDistri.offer(Mails, "again", { id: "1", deduplicate: "untilExecuted" }))

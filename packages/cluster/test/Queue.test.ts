@@ -16,7 +16,7 @@ simulated("[WF20] a job starts after its delay, and its id adds it once", () =>
     yield* deploy(Mails.consume((text, { id }) => note(`${text} ${id}`)))
     const startMs = yield* Clock.currentTimeMillis
     yield* run(Mails.offer("late", { id: "1", delay: "2 seconds" }))
-    yield* run(Mails.offer("twin", { id: "1" }))
+    yield* run(Mails.offer("twin", { id: "1", ifExists: "keep" }))
     const id = yield* run(Mails.offer("soon"))
     assert.deepEqual(yield* until(2), [`soon ${id}`, "late 1"])
     assert.isAtLeast((yield* Clock.currentTimeMillis) - startMs, 2000)
@@ -36,7 +36,9 @@ onPostgres(simulated)(
       yield* other.deploy(Layer.empty)
       yield* other.run(Mails.offer("tomorrow", { delay: "1 day" }))
       yield* other.run(Mails.offer("late", { id: "1", delay: 300 }))
-      yield* other.run(Effect.all([Mails.offer("twin", { id: "1" }), Mails.offer("now")]))
+      yield* other.run(
+        Effect.all([Mails.offer("twin", { id: "1", ifExists: "keep" }), Mails.offer("now")])
+      )
       yield* other.run(untilJobs("completed", 2))
       assert.sameMembers(lines, ["late", "now"])
     })

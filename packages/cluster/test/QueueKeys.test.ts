@@ -2,6 +2,7 @@
 import { Database } from "@distri/core"
 import { assert } from "@effect/vitest"
 import { Array, Effect, Layer, Random } from "effect"
+import { PersistedQueue } from "effect/persistence"
 import { simulated } from "../../harness/simulated.ts"
 import { long, onPostgres } from "../../harness/tags.ts"
 import { Jobs } from "../src/internal/storage/collections.ts"
@@ -164,10 +165,16 @@ simulated("[WF29] a line gets its next head when any write ends the previous one
   })
 )
 
-simulated("[WF27] retention leaves a job that holds up its key", () =>
+simulated("[WF27] layerCleanup leaves a job that holds up its key", () =>
   Effect.gen(function* () {
-    const { deploy, run } = yield* makeCloud({ options: { keepFinished: "1 second" } })
-    yield* deploy(Mails.consume(() => Effect.fail("no route")))
+    const { deploy, run } = yield* makeCloud()
+    const cleanup = PersistedQueue.layerCleanup({ failedTimeToLive: "1 second", interval: 500 })
+    yield* deploy(
+      Layer.merge(
+        Mails.consume(() => Effect.fail("no route")),
+        cleanup
+      )
+    )
     yield* run(Effect.all([Mails.offer("a", { id: "holds", key: "k" }), Mails.offer("b")]))
     yield* run(untilJobs("failed", 2))
     const [left] = yield* run(untilJobs("failed", 1))

@@ -1,4 +1,5 @@
-/** Timeouts and races in the body of a workflow, whose outcome the journal does not store. */
+/** What a replay would repeat, or decide differently, in the body of a workflow. */
+import { Client, SummarizeWork } from "@distri/core"
 import { assert } from "@effect/vitest"
 import { Effect, Fiber, FiberSet, Layer, Schema, Stream } from "effect"
 import { ClusterSchema, Entity } from "effect/cluster"
@@ -6,14 +7,26 @@ import { Rpc } from "effect/rpc"
 import { Activity, DurableDeferred, DurableQueue } from "effect/workflow"
 import { simulated } from "../../harness/simulated.ts"
 import { long } from "../../harness/tags.ts"
-import { ClusterDistri } from "../src/index.ts"
-import { Flow, makeCloud, nap, step, workflow, written } from "./runners.ts"
+import { ClusterDistri, Queue } from "../src/index.ts"
+import {
+  describeRun,
+  Flow,
+  makeCloud,
+  nap,
+  step,
+  untilState,
+  workflow,
+  write,
+  written
+} from "./runners.ts"
 
 const Child = workflow("Child")
 const Till = Entity.make("Till", [
-  Rpc.make("Ring", { payload: { id: Schema.String }, primaryKey: ({ id }) => id })
+  Rpc.make("Ring", { payload: { id: Schema.String }, primaryKey: ({ id }) => id }),
+  Rpc.make("Open")
 ]).annotateRpcs(ClusterSchema.Persisted, true)
 const ring = Effect.flatMap(Till.client, (till) => till("a").Ring({ id: "a" }))
+const open = Effect.flatMap(Till.client, (till) => till("a").Open())
 const Labels = DurableQueue.make({
   name: "labels",
   payload: { id: Schema.String },
@@ -33,14 +46,17 @@ const inCompensation = (undo: Body) =>
 
 type Body = Effect.Effect<unknown, unknown, any>
 
+const programOf = (body: Body) =>
+  Layer.mergeAll(
+    Flow.toLayer(() => Effect.asVoid(Effect.mapError(body, String))),
+    Child.toLayer(() => call("ship")),
+    Till.toLayer({ Ring: () => Effect.void, Open: () => write("opened") })
+  )
+
 /** Starts two runs, and gives them 2 s. */
 const start = Effect.fnUntraced(function* (body: Body) {
   const cloud = yield* makeCloud()
-  const program = Layer.mergeAll(
-    Flow.toLayer(() => Effect.asVoid(Effect.mapError(body, String))),
-    Child.toLayer(() => call("ship")),
-    Till.toLayer({ Ring: () => Effect.void })
-  )
+  const program = programOf(body)
   yield* cloud.deploy(program)
   const ids = yield* cloud.run(
     Effect.forEach(["a", "b"], (id) => Flow.execute({ id }, { discard: true }))
@@ -50,26 +66,49 @@ const start = Effect.fnUntraced(function* (body: Body) {
   return { ...cloud, ids, program, reports }
 })
 
-long(simulated)("[WF105] a timeout that a replay does not repeat is reported once", () =>
-  Effect.gen(function* () {
-    const { reports, run } = yield* start(
-      Effect.gen(function* () {
-        const quote = yield* Effect.timeoutOption(call("quote", 3000), 2000)
-        yield* step(quote._tag === "Some" ? "accept" : "give up")
-        yield* Effect.andThen(call("wait"), nap(3000))
+class Mails extends Queue.make("mails", Schema.String) {}
+const askNode = Client.use(({ call }) => call(SummarizeWork, undefined))
+
+for (const [what, mistake, cause] of [
+  ["a timeout", Effect.timeout(step("quote"), 9000), /the step "quote" inside a timeout/],
+  ["a message without a key", open, /send the message Till.Open again; .* primaryKey/],
+  ["a write", write("bare"), /call ClusterDistri.write again; write in a step/],
+  ["a call", askNode, /use the Client again; make the call in an activity/],
+  ["a defect that is caught", Effect.ignoreCause(open), /send the message Till.Open again/]
+] as const)
+  simulated(`[WF105] [WF120] a run is held until a release fixes its body: ${what}`, () =>
+    Effect.gen(function* () {
+      const pay = Flow.withCompensation(step("pay"), () => step("refund"))
+      const bodyWith = (middle: Body) => Effect.all([pay, middle, step("ship")])
+      const { deploy, ids, run } = yield* start(bodyWith(mistake))
+      for (const id of ids) assert.match((yield* run(untilState(id, "waiting"))).cause!, cause)
+      assert.deepEqual(yield* run(written), ["pay", "pay"])
+      const inActivity = Activity.make({
+        name: "all",
+        execute: Effect.ignore(Effect.all([open, askNode])) as Effect.Effect<void>
       })
+      yield* deploy(programOf(bodyWith(inActivity)))
+      for (const id of ids) yield* run(untilState(id, "completed"))
+      assert.deepEqual(yield* run(written), ["opened", "opened", "pay", "pay", "ship", "ship"])
+    })
+  )
+
+simulated("[WF83] a replay repeats an offer, and a run is held whose id another run has used", () =>
+  Effect.gen(function* () {
+    let count = 0
+    const offer = Effect.suspend(() => Mails.offer(`${count++}`, { id: "shared" }))
+    const { ids, run } = yield* start(Effect.andThen(offer, nap(500)))
+    const runs = yield* run(Effect.forEach(ids, (id) => describeRun(id)))
+    assert.sameMembers(
+      runs.map(({ state }) => state),
+      ["completed", "waiting"]
     )
-    yield* Effect.sleep("8 seconds")
-    assert.includeMembers(yield* run(written), ["accept", "give up"])
-    assert.deepEqual(reports(), [
-      `the workflow Flow awaits the step "quote" inside a timeout or race whose outcome is not stored, so a replay may take a different path; move Effect.timeout or Effect.race into an activity, or use DurableDeferred.raceAll with a DurableClock.sleep as the timeout`
-    ])
   })
 )
 
-for (const [what, body, ...names] of [
+for (const [what, body, name] of [
   ["a timeout that does not fire", Effect.timeout(call("a"), 9000), `the step "a"`],
-  ["a race", Effect.race(call("a"), call("b", 500)), `the step "a"`, `the step "b"`],
+  ["a race", Effect.race(call("a"), call("b", 500)), `the step "a"`],
   ["a signal", Effect.timeout(paid, 9000), `the signal "paid"`],
   ["a sleep", Effect.raceFirst(nap(9000), Effect.never), `the sleep "nap"`],
   ["a child", Effect.timeout(Child.execute({ id: "c" }), 9000), "the child workflow Child"],
@@ -79,11 +118,11 @@ for (const [what, body, ...names] of [
   ["a durable race", Effect.timeout(durableRace(call("a"), nap(9000)), 9000), `the race "first"`],
   ["a compensation", inCompensation(Effect.timeout(call("a"), 9000)), `the step "a"`]
 ] as const)
-  simulated(`[WF105] an unrecorded race is reported: ${what}`, () =>
+  simulated(`[WF105] an unrecorded race is refused: ${what}`, () =>
     Effect.gen(function* () {
       const { reports } = yield* start(body)
-      const awaited = reports().map((line) => /Flow awaits (.*) inside/.exec(line)![1])
-      assert.sameMembers(awaited, names)
+      const awaited = reports().map((line) => /it awaits (.*) inside/.exec(line)![1])
+      assert.deepEqual(awaited, [name])
     })
   )
 
@@ -106,13 +145,13 @@ for (const [what, body] of [
   ["a concurrent stream", Stream.runDrain(stream)],
   ["ClusterDistri.provide", ClusterDistri.provide(call("a"))]
 ] as const)
-  simulated(`[WF105] a correct body is not reported: ${what}`, () =>
+  simulated(`[WF105] a correct body is not refused: ${what}`, () =>
     Effect.gen(function* () {
       assert.deepEqual((yield* start(body)).reports(), [])
     })
   )
 
-long(simulated)("[WF105] suspension, cancellation, a stop and a lost lease are not reported", () =>
+long(simulated)("[WF105] suspension, cancellation, a stop and a lost lease are not refused", () =>
   Effect.gen(function* () {
     const { crash, deploy, ids, program, reports, run } = yield* start(
       Effect.andThen(

@@ -46,7 +46,12 @@ const everything = Layer.mergeAll(
       yield* Effect.orDie((yield* Till.client)("one").Ring({ id }))
       yield* DurableQueue.process(Labels, { id })
       yield* nap(8000)
-      yield* Effect.raceFirst(nap(3_600_000, "never"), step("ship"))
+      yield* DurableDeferred.raceAll({
+        name: "first",
+        success: Schema.Void,
+        error: Schema.Never,
+        effects: [nap(3_600_000, "never"), step("ship")]
+      })
     })
   ),
   Child.toLayer(({ id }) => step("child", `child ${id}`)),

@@ -1,13 +1,14 @@
-/** The key of a run or the id of a job comes again with another payload. */
+/** The key of a run comes again with another payload, or the name of a definition with another handler. */
 import { Client, CloudNode, Mutation } from "@distri/core"
 import { assert } from "@effect/vitest"
-import { Effect, Layer, Logger, Schema } from "effect"
-import { RpcGroup } from "effect/rpc"
+import { Cause, Effect, Layer, Logger, Schema } from "effect"
+import { Entity } from "effect/cluster"
+import { Rpc, RpcGroup } from "effect/rpc"
 import { Workflow } from "effect/workflow"
 import { simulated } from "../../harness/simulated.ts"
-import { ClusterDistri, Queue } from "../src/index.ts"
+import { ClusterDistri } from "../src/index.ts"
 import { Platform } from "./cloud.ts"
-import { failureOf } from "./runners.ts"
+import { failureOf, makeCloud, workflow } from "./runners.ts"
 
 const Order = Schema.Struct({ id: Schema.String, org: Schema.String })
 const Fulfil = Workflow.make("Fulfil", {
@@ -20,8 +21,7 @@ const Parent = Workflow.make("Parent", {
   success: Schema.String,
   idempotencyKey: ({ org }) => org
 })
-class Orders extends Queue.make("orders", Order) {}
-class Place extends Mutation.make("Place", { payload: Order }) {}
+class Place extends Mutation.make("Place", { payload: Schema.Array(Order) }) {}
 
 const [ofA, ofB] = [
   { id: "1001", org: "a" },
@@ -37,19 +37,19 @@ const start = Effect.fnUntraced(function* () {
     Layer.provideMerge(ClusterDistri.layer({ keepFinished: "1 day" })),
     Layer.provideMerge(CloudNode.layer(RpcGroup.make(Place), { listen: "127.0.0.1:7400" })),
     Layer.provide(
-      Place.toLayer(function* (order) {
-        yield* ClusterDistri.start(Fulfil, order)
-        yield* Orders.offer(order, { id: order.id })
+      Place.toLayer(function* (orders) {
+        for (const order of orders) yield* ClusterDistri.start(Fulfil, order)
       })
     ),
     Layer.provide([
       Platform,
-      Logger.layer([Logger.make(({ message }) => logs.push(String(message)))])
+      Logger.layer([
+        Logger.make(({ cause, message }) => logs.push(`${message} ${Cause.pretty(cause)}`))
+      ])
     ]),
     Layer.build
   )
-  const warnings = () => logs.filter((line) => line.includes("all users share"))
-  return { run: Effect.provideContext(node), warnings }
+  return { run: Effect.provideContext(node), logs }
 })
 
 simulated("[WF76] nobody gets the result of a run with another payload", () =>
@@ -65,20 +65,26 @@ simulated("[WF76] nobody gets the result of a run with another payload", () =>
   })
 )
 
-for (const [how, place] of [
-  ["a mutation", (order: typeof ofA) => Client.use(({ call }) => call(Place, order))],
-  [
-    "other code",
-    (order: typeof ofA) =>
-      Effect.all([Fulfil.execute(order, { discard: true }), Orders.offer(order, { id: order.id })])
-  ]
-] as const)
-  simulated(`[WF76] a start or an offer of ${how} that loses its payload is logged`, () =>
-    Effect.gen(function* () {
-      const { run, warnings } = yield* start()
-      for (const order of [ofA, ofA]) yield* run(place(order) as Effect.Effect<unknown>)
-      assert.isEmpty(warnings())
-      for (const order of [ofB, ofB]) yield* run(place(order) as Effect.Effect<unknown>)
-      assert.lengthOf(warnings(), 2)
-    })
-  )
+simulated("[WF76] a start with a used key and another payload fails", () =>
+  Effect.gen(function* () {
+    const { logs, run } = yield* start()
+    const place = (...orders: Array<typeof ofA>) =>
+      run(Client.use(({ call }) => call(Place, orders)))
+    assert.equal((yield* Effect.flip(place(ofA, ofB)))._tag, "ServiceFailed")
+    assert.include(logs.join(), "has this key and another payload")
+    yield* Effect.andThen(place(ofA, ofA), place(ofA))
+    assert.equal((yield* Effect.flip(place(ofB)))._tag, "ServiceFailed")
+    assert.include(yield* failureOf(run(Fulfil.execute(ofB, { discard: true }))), "another payload")
+  })
+)
+
+const flow = () => workflow("Twin").toLayer(() => Effect.void)
+const entity = () => Entity.make("Twin", [Rpc.make("Ring")]).toLayer({ Ring: () => Effect.void })
+
+simulated("[WF121] a node with two workflows or entities of one name does not start", () =>
+  Effect.gen(function* () {
+    const { deploy } = yield* makeCloud()
+    assert.include(yield* failureOf(deploy(Layer.merge(flow(), flow()))), "two workflows")
+    assert.include(yield* failureOf(deploy(Layer.merge(entity(), entity()))), "entity Twin twice")
+  })
+)

@@ -69,7 +69,7 @@ onPostgres(simulated)(
     })
 )
 
-onPostgres(simulated)("[WF83] an offer with a used id replaces, keeps, or is logged", () =>
+onPostgres(simulated)("[WF83] an offer with a used id replaces, keeps, or fails", () =>
   Effect.gen(function* () {
     const { log, mutate, onNode, sent } = yield* startSending
     yield* mutate(Mails.offer("at ten", { id: "r", delay: "1 hour" }))
@@ -80,15 +80,39 @@ onPostgres(simulated)("[WF83] an offer with a used id replaces, keeps, or is log
       documents.count(Jobs.collection, { state: "completed" })
     )
     yield* eventually(onNode(completed), (count) => count === 1)
-    assert.notInclude(log(), "no effect")
-    yield* mutate(Mails.offer("now", { id: "r" }))
-    assert.include(log(), `the job "r" of the queue mails has completed, so a new offer`)
+    yield* Effect.flip(mutate(Mails.offer("now", { id: "r" })))
+    assert.match(log(), /the job "r" of the queue mails has completed, so .* ifExists: "replace"/)
+    // Code outside a transaction may run twice.
+    yield* onNode(Mails.offer("now", { id: "r" }))
+    assert.include(yield* failureOf(onNode(Mails.offer("new", { id: "r" }))), "another value")
     yield* mutate(Mails.offer("once more", { id: "r", ifExists: "replace" }))
     yield* until(() => sent.length > 1)
     assert.deepEqual(sent, ["now", "once more"])
     assert.throws(() => Mails.offer("", { ifExists: "keep" }), "needs the option id")
     const outside = onNode(Mails.offer("", { id: "r", ifExists: "replace" }))
     assert.include(yield* failureOf(outside), "only a mutation can replace a job")
+  })
+)
+
+simulated("[WF83] in a mutation, only a job that has yet to start stands for an offer", () =>
+  Effect.gen(function* () {
+    const started: Array<string> = []
+    const { log, mutate } = yield* start((text) =>
+      Effect.andThen(
+        Effect.sync(() => started.push(text)),
+        Effect.never
+      )
+    )
+    const offerTwice = (second: string) =>
+      mutate(Effect.forEach(["a", second], (text) => Mails.offer(text, { id: "twice" })))
+    yield* Effect.flip(offerTwice("b"))
+    assert.match(log(), /"twice" .* exists with another value/)
+    yield* Effect.andThen(
+      offerTwice("a"),
+      until(() => started.length > 0)
+    )
+    yield* Effect.flip(offerTwice("a"))
+    assert.match(log(), /"twice" .* is running/)
   })
 )
 

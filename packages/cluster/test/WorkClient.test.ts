@@ -7,7 +7,7 @@ import { simulated } from "../../harness/simulated.ts"
 import { tagged } from "../../harness/tags.ts"
 import { ClusterDistri } from "../src/index.ts"
 import { eventually, Platform } from "./cloud.ts"
-import { inJob, type Place, places } from "./places.ts"
+import { inActivityOf, inJob, inWorkflow, type Place, places } from "./places.ts"
 
 class Escalate extends Service.make("Escalate", { callers: "nodes" }) {}
 
@@ -37,7 +37,7 @@ const callIn = Effect.fnUntraced(function* <E, R>(place: Place, own: Layer.Layer
 
 const onPlatform = Effect.provide([Platform, Logger.layer([])])
 
-for (const place of places)
+for (const place of places.map((each) => (each === inWorkflow ? inActivityOf(each) : each)))
   tagged(place.tags ?? [], simulated)(
     `[WF35] ${place.name} calls a service for nodes with the Client`,
     () =>

@@ -2,6 +2,7 @@
 import { Effect, type Layer, Schedule, Schema } from "effect"
 import { ClusterSchema, Entity } from "effect/cluster"
 import { Rpc } from "effect/rpc"
+import { Activity } from "effect/workflow"
 import { CronJob, Queue } from "../src/index.ts"
 import { Flow } from "./runners.ts"
 import type { Tag } from "../../harness/tags.ts"
@@ -56,3 +57,10 @@ export const inCronRun = {
 } as unknown as Place
 
 export const places = [inWorkflow, inJob, inCronRun, inMessage]
+
+export const inActivityOf = (place: Place): Place => ({
+  ...place,
+  name: `an activity of ${place.name}`,
+  layer: (work) =>
+    place.layer(Activity.make({ name: "long", execute: Effect.orDie(Effect.asVoid(work)) }))
+})

@@ -321,7 +321,9 @@ const ofQueues: Behaviours = {
     const again = { id: "i", deduplicate: "untilExecuted" } as const
     yield* Effect.all([offer("a", { id: "i" }), offer("b", again)])
     assert.equal(yield* next, "a 1")
-    assert.isUndefined(yield* Effect.andThen(offer("c", { id: "i" }), poll))
+    assert.isUndefined(
+      yield* Effect.andThen(offer("c", { id: "i", deduplicate: "untilRemoved" }), poll)
+    )
     assert.equal(yield* Effect.andThen(offer("d", again), next), "d 1")
     yield* storage.queues.cleanup({ timeToLive: Duration.zero, failedTimeToLive: undefined })
     assert.equal(yield* Effect.andThen(offer("e", { id: "i" }), next), "e 1")

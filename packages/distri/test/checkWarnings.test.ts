@@ -4,8 +4,9 @@ import { ClusterDistri, Queue } from "@distri/cluster"
 import { Mutation } from "@distri/core"
 import { Sim } from "@distri/simulation"
 import { assert, it } from "@effect/vitest"
-import { Console, Effect, Schema } from "effect"
+import { Cause, Console, Effect, Schema } from "effect"
 import { Activity, Workflow } from "effect/workflow"
+import type { WorkflowEngine, WorkflowInstance } from "effect/workflow/WorkflowEngine"
 
 class Place extends Mutation.make("Place") {}
 const Order = Workflow.make("Order", { payload: {}, idempotencyKey: () => "one" })
@@ -23,14 +24,16 @@ const warningsOf = (app: Parameters<typeof Sim.check>[0]) => {
   )
 }
 
-it.effect.each([
-  ["warns of a timeout around", limited(charge(Effect.void)), /Order.*"charge".*raceAll/],
-  ["accepts a timeout inside", charge(limited(Effect.sleep(1))), /^$/]
-] as const)("[WF105] a check %s an activity", ([, body, wanted]) => {
-  const handlers = [Place.toLayer(() => Effect.asVoid(ClusterDistri.start(Order, {})))]
-  const app = App.make({ api: [Place], handlers, workers: [Order.toLayer(() => body)] })
-  return Effect.map(warningsOf(app), (text) => assert.match(text, wanted))
-})
+it.effect("[WF105] a check fails on a timeout around an activity, and accepts one inside", () =>
+  Effect.gen(function* () {
+    const handlers = [Place.toLayer(() => Effect.asVoid(ClusterDistri.start(Order, {})))]
+    const check = (body: Effect.Effect<void, never, WorkflowEngine | WorkflowInstance>) =>
+      warningsOf(App.make({ api: [Place], handlers, workers: [Order.toLayer(() => body)] }))
+    const failure = yield* Effect.flip(Effect.sandbox(check(limited(charge(Effect.void)))))
+    assert.match(Cause.pretty(failure), /Order.*"charge".*raceAll/s)
+    assert.equal(yield* check(charge(limited(Effect.sleep(1)))), "")
+  })
+)
 
 it.effect("[AP4] a check warns of a queue without a consumer", () => {
   const Mails = Queue.make("mails", Schema.String)

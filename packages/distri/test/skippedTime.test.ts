@@ -28,7 +28,8 @@ const appOf = ({ schedules = 1, tickTakes = 0, timing }: Setting) => {
     counts[isExpired ? "expired" : "accepted"] += 1
     if (isExpired) return yield* Effect.fail("expired")
     for (let at = 0; at < schedules; at++) yield* Effect.orDie(Ticks.schedule(`s${at}`, at, timing))
-    for (let at = 0; at < 6; at++) yield* Late.offer(at, { id: `l${at}`, delay: 200_000 * 4 ** at })
+    for (let at = 0; at < 6; at++)
+      yield* Late.offer(at, { id: `l${at}`, ifExists: "keep", delay: 200_000 * 4 ** at })
   })
   const workers = [
     Ticks.consume(

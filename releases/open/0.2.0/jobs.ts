@@ -26,7 +26,10 @@ export class Send extends Mutation.make("Send", {
 
 const send = Send.toLayer(function* ({ key, names }) {
   for (const name of names) {
-    yield* Parcels.offer({ key, name, values: lookalikes }, { id: parcelId(key, name), key })
+    yield* Parcels.offer(
+      { key, name, values: lookalikes },
+      { id: parcelId(key, name), ifExists: "keep", key }
+    )
   }
 })
 

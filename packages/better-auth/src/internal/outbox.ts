@@ -81,7 +81,7 @@ export const make = Effect.fnUntraced(function* (settings: Settings) {
 })
 
 const makeStored = Effect.fnUntraced(function* (settings: Settings) {
-  const { client, link } = yield* OwnClient.makeForWork
+  const { client, link } = yield* OwnClient.makeForWork()
   const ofNode = Context.merge(yield* Effect.context<Database>(), Context.add(link, Client, client))
   const sending = yield* FiberSet.make()
   yield* Effect.addFinalizer(() => Effect.timeoutOption(FiberSet.awaitEmpty(sending), "5 seconds"))

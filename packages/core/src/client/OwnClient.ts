@@ -47,8 +47,11 @@ export const provided = Effect.contextWith((context: Context.Context<never>) => 
 /**
  * What background work needs, to call as the `CloudNode` in the context. `client` gives way to one that the program
  * provides, outside or beside it. Where `link` is in the context, that one may call services for nodes too.
+ * `beforeUse` runs before each use of `client`.
  */
-export const makeForWork = Effect.gen(function* () {
+export const makeForWork = Effect.fnUntraced(function* (
+  beforeUse: Effect.Effect<void> = Effect.void
+) {
   const home = Context.getUnsafe(yield* Effect.context<never>(), Home)
   const built = yield* Layer.build(handlerClient({ ...home, isForWork: true })).pipe(
     Effect.provideService(NodeTable, home.table),
@@ -56,9 +59,16 @@ export const makeForWork = Effect.gen(function* () {
   )
   const link = Context.make(Link, Context.getUnsafe(built, Link)) as Context.Context<never>
   const own = Context.getOrUndefined(built, Client) as FullClient | undefined
-  if (own === undefined)
-    return { link, client: Option.getOrThrow(yield* Effect.serviceOption(Client)) }
-  const client = deferred(Effect.map(provided, (other) => (other as FullClient | undefined) ?? own))
+  if (own === undefined) {
+    const given = Option.getOrThrow(yield* Effect.serviceOption(Client)) as FullClient
+    return { link, client: deferred(Effect.as(beforeUse, given)) }
+  }
+  const client = deferred(
+    Effect.andThen(
+      beforeUse,
+      Effect.map(provided, (other) => (other as FullClient | undefined) ?? own)
+    )
+  )
   ofNodes.add(client)
   return { link, client }
 })

@@ -20,15 +20,13 @@ const ofTheCloud = new Set([
 
 export const isOfTheCloud = (tag: string | undefined): boolean => ofTheCloud.has(tag!)
 
-/** Whether a handler has awaited a workflow with a used key and another payload (WF76). */
-export const reusesKey = ({ detail, rule }: Violation): boolean =>
-  rule === "Defect" && detail.includes("has this key and another payload")
+/** Whether a handler has used the key of a run with another payload (WF76). With users, only a start without a wait counts. */
+export const reusesKey = ({ detail, rule }: Violation, hasUsers = false): boolean =>
+  rule === "Defect" &&
+  detail.includes(`has this key and another payload, so ${hasUsers ? "nothing was started" : ""}`)
 
 /** The warnings of a node that a check repeats. Each pattern captures its subject. */
-const mistakes = [
-  /^(the workflow .+?) awaits .* inside a timeout or race /s,
-  /^the jobs of (the queue .+?) only wait;/s
-]
+const mistakes = [/^the jobs of (the queue .+?) only wait;/s]
 
 export const layerReportingDefects = (
   report: (violation: Violation) => void,

@@ -55,7 +55,7 @@ export interface Outcome {
   readonly unmade?: Call | undefined
   /** What fails no check: a likely slip, or in a rehearsal what is wrong without the deploy too. */
   readonly notes?: ReadonlyArray<string>
-  /** Likely mistakes that fail no check, by the query, workflow or queue that has them (FN64, WF105, AP4). */
+  /** Likely mistakes that fail no check, by the query or queue that has them (FN64, AP4). */
   readonly warnings?: Readonly<Record<string, string>>
 }
 
@@ -233,8 +233,8 @@ class Run extends Director {
 
   private readonly report = (violation: Violation): void => {
     const { detail, subject } = violation
-    // Generated calls reuse their ids, and a handler that awaits a workflow has no typed error to catch for that.
-    if (reusesKey(violation) && !latestHost(this.world)?.gate.options.hasUsers)
+    // Generated calls reuse their ids, and a handler that starts a workflow has no typed error to catch for that.
+    if (reusesKey(violation, latestHost(this.world)?.gate.options.hasUsers))
       return void this.sharedKeys.set(subject, detail.split("\n")[0]!)
     this.violation ??= violation
     this.world.recordViolation(violation.rule, violation.detail)

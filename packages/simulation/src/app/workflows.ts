@@ -215,8 +215,9 @@ const stuckRun = Effect.fnUntraced(function* (ask: Ask, run: Run, showsSteps: bo
   const { cause, id, state, workflow } = run
   const of = `the workflow ${workflow}`
   if (state === "waiting" || state === "set-aside") {
-    const what = state === "waiting" ? "cannot be decoded, so it is waiting" : "is quarantined"
-    return { rule: "WorkHeld", of, id, what, cause, cure: heldCure } satisfies Problem as Problem
+    const what = state === "waiting" ? "cannot go on in this release" : "is quarantined"
+    const cure = "Fix that cause. For stored work, see docs/guides/changing-workflows.md."
+    return { rule: "WorkHeld", of, id, what, cause, cure } satisfies Problem as Problem
   }
   const steps = openSteps(showsSteps ? yield* describe(ask, run) : undefined)
   const at = steps.map(({ kind, name }) => `the ${kind} "${name}"`).join(" and ")

@@ -12,12 +12,13 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Headers from "effect/http/Headers"
 import * as Option from "effect/Option"
+import { isPrimaryKey } from "effect/PrimaryKey"
 import type * as Rpc from "effect/rpc/Rpc"
 import { CurrentHeaders } from "effect/rpc/RpcClient"
 import * as Stream from "effect/Stream"
 import * as ExactValues from "./exactValues.ts"
-import { reportIfRaced } from "../workflows/races.ts"
-import { asPartOfRun } from "../workflows/replay.ts"
+import { refuseIfRaced } from "../workflows/races.ts"
+import { asPartOfRun, bodyOf, refuseRepeat } from "../workflows/replay.ts"
 import type { Entities } from "./entities.ts"
 import { suspendIfUnreadable } from "./unreadable.ts"
 
@@ -60,9 +61,13 @@ export const guard = (
             : suspendIfUnreadable(call)
         )
       })
+      const check = refuseUnlessKeyed(name, rpc, payload)
       return isEffect
-        ? reportIfRaced("message", name, asPartOfRun(Effect.flatten(guarded as never)))
-        : Stream.unwrap(guarded as never)
+        ? Effect.andThen(
+            check,
+            refuseIfRaced("message", name, asPartOfRun(Effect.flatten(guarded as never)))
+          )
+        : Stream.unwrap(Effect.andThen(check, guarded) as never)
     }
   }
 
@@ -115,6 +120,18 @@ const requestOf = Effect.fnUntraced(function* (
     respond: () => Effect.void
   })
 })
+
+/** Only the primary key of a stored message tells a replay that it has sent the message before (WF120). */
+const refuseUnlessKeyed = (name: string, rpc: Rpc.AnyWithProps, payload: unknown) =>
+  Effect.withFiber(({ context }) =>
+    bodyOf(context) === undefined ||
+    (Context.get(rpc.annotations, Persisted) && isPrimaryKey(rpc.payloadSchema.make(payload)))
+      ? Effect.void
+      : refuseRepeat(
+          `send the message ${name}`,
+          "send it in an activity, or make it Persisted and give it a primaryKey"
+        )
+  )
 
 const refuseMessage = (name: string) =>
   Effect.die(

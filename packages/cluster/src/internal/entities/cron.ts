@@ -12,6 +12,7 @@ import type { Found } from "@distri/core/database/protocol/Documents"
 import type { SingleOperation } from "@distri/store/command/Command"
 import * as Clock from "effect/Clock"
 import * as ClusterCron from "effect/cluster/ClusterCron"
+import type { Sharding } from "effect/cluster/Sharding"
 import * as Context from "effect/Context"
 import * as Cron from "effect/Cron"
 import * as DateTime from "effect/DateTime"
@@ -120,30 +121,33 @@ export const make = Effect.fnUntraced(function* (ownership: Ownership, failures:
     else if (times.length > 0) yield* report(name, id, `${describeTimes(times)}, ${becauseLate}`)
   })
 
-  const withChecks = (handlers: Handlers, entity: Run["entity"], runsLatest: boolean): Handlers => {
-    const schedule = Context.getOrUndefined(entity.protocol.annotations, ClusterCron.CronSchedule)
-    if (schedule === undefined) return handlers
-    return {
-      ...handlers,
-      run: (request) =>
-        run({
-          entity,
-          schedule,
-          runsLatest,
-          id: String(request.requestId),
-          at: dateOf((request.payload as { dateTime: DateTime.Utc }).dateTime.epochMilliseconds),
-          call: (tag) => handlers[tag]!(request) as Effect.Effect<void>
-        })
-    }
-  }
-  const guard: Guard = (handlers, entity) =>
-    Effect.map(RunsLatest, (runsLatest) => withChecks(handlers, entity, runsLatest))
   const prepare = ({ protocol, type }: Parameters<Guard>[1]) => {
     const schedule = Context.getOrUndefined(protocol.annotations, ClusterCron.CronSchedule)
     return schedule === undefined ? Effect.void : fixZone(type.slice(cronPrefix.length), schedule)
   }
-  return { prepare, guard, skipCount: () => skipCount }
+  return { prepare, guard: guardOf(run), skipCount: () => skipCount }
 })
+
+/** Gives each run of a cron job to `run`, in place of Effect's handler. */
+const guardOf =
+  (run: (each: Run) => Effect.Effect<unknown, never, Sharding>): Guard =>
+  (handlers, entity) =>
+    Effect.map(RunsLatest, (runsLatest): Handlers => {
+      const schedule = Context.getOrUndefined(entity.protocol.annotations, ClusterCron.CronSchedule)
+      if (schedule === undefined) return handlers
+      return {
+        ...handlers,
+        run: (request) =>
+          run({
+            entity,
+            schedule,
+            runsLatest,
+            id: String(request.requestId),
+            at: dateOf((request.payload as { dateTime: DateTime.Utc }).dateTime.epochMilliseconds),
+            call: (tag) => handlers[tag]!(request) as Effect.Effect<void>
+          })
+      }
+    })
 
 /** Returns the function that calls the handler of a run. */
 const makePerform = Effect.fnUntraced(function* (ownership: Ownership, failures: Failures) {

@@ -81,6 +81,8 @@ const keepAliveTag = Entity.KeepAliveRpc._tag
 
 export const make = (ownership: Ownership) => {
   const registered = new Map<string, Registered>()
+  /** The types whose layers are open. */
+  const names = new Set<string>()
   const listeners: Array<(key: string) => void> = []
   const notify = (key: string) => listeners.forEach((listener) => listener(key))
 
@@ -129,6 +131,12 @@ export const make = (ownership: Ownership) => {
         build as unknown as ReturnType<Guard>
       )
       return Effect.gen(function* () {
+        if (names.has(entity.type))
+          throw new Error(
+            `this node has the ${describeType(entity.type)} twice, and only one would run; give each its own name`
+          )
+        names.add(entity.type)
+        yield* Effect.addFinalizer(() => Effect.sync(() => names.delete(entity.type)))
         if (isCron) yield* cron.prepare(entity)
         yield* sharding.registerEntity(exact, guarded as unknown as typeof build, options)
         if (registered.has(entity.type)) return

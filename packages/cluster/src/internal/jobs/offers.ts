@@ -37,6 +37,7 @@ import { addDebounced } from "./debounce.ts"
 import type { OfferOptions } from "./options.ts"
 import * as Policy from "./policy.ts"
 import { laneFieldsOf } from "./upkeep.ts"
+import { checkUsedId } from "./usedIds.ts"
 import { writeAll } from "../storage/inMutation.ts"
 import { defaultPriority } from "./pure/Lanes.ts"
 import {
@@ -83,13 +84,7 @@ export const offerAnywhere = Effect.fnUntraced(function* (
   if (hasConsume) warnIfUnconsumed(runner, name)
   const id = givenId ?? (yield* Context.get(runner.context, SecureRandom).uuidV4())
   const delay = Duration.max(Duration.fromInputUnsafe(options.delay ?? 0), Duration.zero)
-  // As in Effect's queue, a job that is never due is not stored.
-  if (!Duration.isFinite(delay)) {
-    const message = () =>
-      `an offer to the queue ${name} has had no effect, because its delay is infinite`
-    Context.get(runner.context, Database).host!.warn("endless delay", name, message)
-    return id
-  }
+  yield* refuseEndlessDelay(name, delay)
   const offer: Offer = {
     name,
     id,
@@ -101,6 +96,7 @@ export const offerAnywhere = Effect.fnUntraced(function* (
     deduplicate,
     isCustomId: givenId !== undefined,
     ifExists,
+    isOfQueue: hasConsume,
     laneFields
   }
   if (write === undefined)
@@ -108,6 +104,16 @@ export const offerAnywhere = Effect.fnUntraced(function* (
   else yield* addTo(write, runner, offer)
   return id
 }, Effect.orDie)
+
+/** Effect's queue would store no job, and succeed. */
+export const refuseEndlessDelay = (name: string, delay: Duration.Input = 0) =>
+  Duration.toMillis(delay) === Infinity
+    ? Effect.die(
+        new TypeError(
+          `an offer to the queue ${name} has an infinite delay, so its job would never run`
+        )
+      )
+    : Effect.void
 
 /** A job for a past time must not get ahead of the jobs that wait. */
 const futureOf = (at: Date | DateTime.DateTime, { context }: Runner) => {
@@ -141,8 +147,8 @@ const refuseInBody = Effect.fnUntraced(function* (name: string) {
     )
 })
 
-/** If the queue already has a job with this id, the offer replaces it or has no effect. */
-const addTo = (write: DbWrite["Service"], { context, operationsOfOffer }: Runner, offer: Offer) =>
+/** If the queue already has a job with this id, `usedIds.ts` decides, unless the offer replaces that. */
+const addTo = (write: DbWrite["Service"], { operationsOfOffer }: Runner, offer: Offer) =>
   Effect.flatMap(operationsOfOffer(offer), (operations) => {
     if (offer.debounce) return addDebounced(write, offer, operations)
     const adding = writeAll(write, operations)
@@ -151,10 +157,10 @@ const addTo = (write: DbWrite["Service"], { context, operationsOfOffer }: Runner
       Effect.gen(function* () {
         if (yield* freeId(write, offer)) return yield* adding
         // Not from the replica, which lacks a job that this transaction has offered.
-        const stored = yield* readJob(hashOf(offer.name, offer.id))
-        yield* Effect.setContext(
-          warnOfDropped(Context.get(context, Database), offer, stored),
-          context
+        yield* checkUsedId(
+          offer,
+          yield* readJob(hashOf(offer.name, offer.id)),
+          /* isInTransaction */ true
         )
       })
     )
@@ -188,6 +194,8 @@ const runnerOutsideMutation = (context: Context.Context<never>, name: string) =>
 export type Offer = Parameters<PersistedQueueStore["Service"]["offer"]>[0] & {
   readonly key?: string | undefined
   readonly ifExists?: "keep" | "replace" | undefined
+  /** Of `Queue.make`. Effect's queue documents that an id adds one job, also after that has run. */
+  readonly isOfQueue?: boolean | undefined
   readonly at?: Date | undefined
   readonly debounce?: OfferOptions["debounce"]
   readonly occurrence?: Job["occurrence"]
@@ -275,18 +283,19 @@ export const makeOffer = Effect.fnUntraced(function* (operationsOf: OperationsOf
       return void (yield* documents.execute({ _tag: "Batch", operations }))
     yield* commit({ checks: [], operations, length: lengthOf(operations[0]!) })
   })
+  const checkId = (offer: Offer) =>
+    Effect.flatMap(getLocal<Job>(database, collection, hashOf(offer.name, offer.id)), (found) =>
+      checkUsedId(offer, found?.document, /* isInTransaction */ false)
+    )
   return (offer: Offer) =>
     guardWrite(() => add(offer)).pipe(
-      // If the queue already has a job with this id, the offer has no effect.
+      Effect.as(false),
       Effect.catchIf(
         (error) => hasReason("ConditionFailed")(error as WriteError),
-        () =>
-          Effect.flatMap(
-            getLocal<Job>(database, collection, hashOf(offer.name, offer.id)),
-            (found) => warnOfDropped(database, offer, found?.document)
-          )
+        () => Effect.succeed(true)
       ),
-      asPartOfRun
+      asPartOfRun,
+      Effect.flatMap((isUsed) => (isUsed ? checkId(offer) : Effect.void))
     )
 })
 
@@ -294,32 +303,3 @@ const lengthOf = (add: SingleOperation) => {
   const { item, name } = (add as typeof UpdateDocument.Type).set as Job
   return item.length + name!.length
 }
-
-const fix = `give the offer ifExists: "replace" or "keep"`
-
-/** Logs an offer that has had no effect, because the job `stored` has its id (WF76, WF83). */
-const warnOfDropped = Effect.fnUntraced(
-  function* ({ host }: Database["Service"], offer: Offer, stored: Job | undefined) {
-    const { element, id, ifExists, name } = offer
-    // The value of such a job has the trace of the replay that offers it.
-    if (name.startsWith(jobPrefix) || ifExists === "keep" || stored === undefined) return
-    const item = yield* toJson(`an element of the queue ${name}`, { id, element })
-    const { claim, state } = stored
-    const job = `the job ${JSON.stringify(id)} of the queue ${name}`
-    const warn = (topic: string, message: string) =>
-      host!.warn(`job id ${topic}`, name, () => message)
-    // A completed job has dropped its value.
-    if (state !== "completed" && stored.item !== item)
-      return warn(
-        "shared",
-        `${job} exists with another value, so an offer has had no effect; all users share the ids of a queue, so put the tenant into them, or ${fix}`
-      )
-    // Each replay of a workflow repeats the offers of its body.
-    if ((yield* currentInstance) && !(yield* IsInActivity)) return
-    if (state === "completed" || state === "failed")
-      warn("ended", `${job} has ${state}, so a new offer with its id has had no effect; ${fix}`)
-    else if (claim !== undefined)
-      warn("running", `${job} is running, so a new offer with its id has had no effect; ${fix}`)
-  },
-  (warning) => Effect.ignoreCause(warning)
-)

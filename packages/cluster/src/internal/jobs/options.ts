@@ -50,8 +50,8 @@ export interface OfferOptions {
   /** Names the job, for `withdraw`. A queue has one job with each id, also for a while after that has ended. */
   readonly id?: string | undefined
   /**
-   * What to do if the queue has a job with this `id`: `keep` that, or `replace` it, which needs a mutation. By default
-   * it is kept, and a warning says so, unless it is still waiting and has the same value.
+   * What to do if the queue has a job with this `id`: `keep` that, or `replace` it, which needs a mutation. Without
+   * this option, the offer is a defect if that job has another value or, in a transaction, has already started.
    */
   readonly ifExists?: "keep" | "replace" | undefined
   /**

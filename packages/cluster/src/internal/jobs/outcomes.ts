@@ -35,7 +35,7 @@ import { lacksRoom, noRoom, StillFull } from "./fullDatabase.ts"
 import { advance } from "./keys.ts"
 import { type Held, makeLeases } from "./leases.ts"
 import { afterCrashes } from "./schedules.ts"
-import { dueIn, earliestFirst, historyOf, itemOf } from "./stored.ts"
+import { digestOf, dueIn, earliestFirst, historyOf, itemOf } from "./stored.ts"
 
 export type TakeOptions = Parameters<PersistedQueue.PersistedQueueStore["Service"]["take"]>[0] &
   Consumer
@@ -75,7 +75,10 @@ const outcomeUpdate = Effect.fnUntraced(function* (
   // A completed job drops its payload. The document stays, to deduplicate later offers of its id.
   if (exit._tag === "Success")
     return {
-      set: { state: "completed", item: JSON.stringify({ id }) },
+      set: {
+        state: "completed",
+        item: JSON.stringify({ id, digest: job.isAnonymous ? undefined : digestOf(job.item) })
+      },
       unset: [
         "waits",
         "cause",

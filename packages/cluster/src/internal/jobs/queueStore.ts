@@ -17,7 +17,7 @@ import { notAhead } from "../storage/retentionClock.ts"
 import { withCurrentJob } from "./consumer.ts"
 import { makeTake } from "./dispatcher.ts"
 import { keepLinesMoving } from "./keys.ts"
-import { makeOffer, makeOperationsOfOffer } from "./offers.ts"
+import { makeOffer, makeOperationsOfOffer, refuseEndlessDelay } from "./offers.ts"
 import * as Outcomes from "./outcomes.ts"
 import * as Position from "./pure/Position.ts"
 import * as Queues from "./queues.ts"
@@ -105,7 +105,14 @@ export const layer = (store: Store, schemas: Map<string, Schema.Top>) =>
           make: (options) => {
             schemas.set(options.name, Schema.make(options.schema.ast))
             const schema = exactJson(options.schema) as unknown as typeof options.schema
-            return Effect.map(factory.make({ ...options, schema }), withCurrentJob)
+            return Effect.map(factory.make({ ...options, schema }), (queue) => ({
+              ...withCurrentJob(queue),
+              offer: (value, given) =>
+                Effect.andThen(
+                  refuseEndlessDelay(options.name, given?.delay),
+                  queue.offer(value, given)
+                )
+            }))
           }
         }))
       )

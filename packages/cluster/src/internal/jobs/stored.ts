@@ -22,7 +22,12 @@ export const dueIn = (delay: Duration.Input) => ({
   currentDate: { at: Math.ceil(Duration.toMillis(delay)) }
 })
 
-export const itemOf = ({ item }: Job) => JsonMarks.parse(item) as { element: unknown; id: string }
+/** A completed job has `digest` in place of `element`, if its caller has chosen its id. */
+export const itemOf = ({ item }: Job) =>
+  JsonMarks.parse(item) as { element: unknown; id: string; digest?: string }
+
+/** Tells the repeat of an offer from a new value. */
+export const digestOf = (item: string): string => hashOf(item).slice(0, 8)
 
 /** The job has just been claimed, so its last delivery is this one. */
 export const historyOf = ({ deliveries = 1, strikes = 0 }: Job): Poison.History => ({

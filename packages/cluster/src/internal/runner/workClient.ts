@@ -12,9 +12,12 @@ import * as Layer from "effect/Layer"
 import { PersistedQueueFactory } from "effect/persistence/PersistedQueue"
 import { WorkflowEngine } from "effect/workflow/WorkflowEngine"
 import { cronPrefix } from "../storage/effectInternals.ts"
+import { refuseRepeat } from "../workflows/replay.ts"
+
+const refuseInBody = refuseRepeat("use the Client", "make the call in an activity")
 
 /** Run it before the runner is built, so that the client is open until all work has stopped. */
-export const makeLayer = Effect.map(OwnClient.makeForWork, ({ client, link }) =>
+export const makeLayer = Effect.map(OwnClient.makeForWork(refuseInBody), ({ client, link }) =>
   Layer.effectContext(
     Effect.gen(function* () {
       const [sharding, engine, queues] = [

@@ -150,6 +150,7 @@ export const Runs = Collection.make(`${prefix}runs`, {
   document: Schema.Struct({
     _id: Schema.String,
     workflow: Schema.String,
+    payload: optional(Schema.String),
     state: Schema.String,
     at: Schema.Number,
     startedAt: Schema.Number

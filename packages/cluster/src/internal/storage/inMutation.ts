@@ -2,7 +2,8 @@
  * Adds runs, jobs and persisted messages to the transaction of a mutation, as the documents that their stores
  * would write. Runners follow those collections, so nothing has to notify them.
  */
-import type { Any } from "@distri/core/database/collection/Collection"
+import type { Any, Type } from "@distri/core/database/collection/Collection"
+import { DbRead } from "@distri/core/functions/DbRead"
 import { type DbOperation, DbWrite } from "@distri/core/functions/DbWrite"
 import * as Tracing from "@distri/core/rpc/Tracing"
 import type { SingleOperation } from "@distri/store/command/Command"
@@ -12,6 +13,7 @@ import * as Effect from "effect/Effect"
 import * as Tracer from "effect/Tracer"
 import { Jobs, Leases, Locks, Requests, Runs, Schedules, Steps } from "./collections.ts"
 import * as Transaction from "./transaction.ts"
+import { type AddedRun, checkSamePayload } from "./usedKeys.ts"
 
 const definitions: ReadonlyArray<Any> = [Jobs, Leases, Locks, Requests, Runs, Schedules, Steps]
 const definitionOf = ({ collection }: SingleOperation) =>
@@ -21,6 +23,18 @@ const definitionOf = ({ collection }: SingleOperation) =>
 export const writeAll = (write: DbWrite["Service"], operations: ReadonlyArray<SingleOperation>) =>
   Effect.forEach(operations, (each) => write(definitionOf(each), each as DbOperation), {
     discard: true
+  })
+
+/** The replica may lack a run that this transaction sees. A shrunk run has no payload to compare. */
+const checkRun = (addition: SingleOperation) =>
+  Effect.withFiber(({ context }) => {
+    if (addition._tag !== "AddDocument" || addition.collection !== Runs.collection)
+      return Effect.void
+    const run = addition.document as unknown as AddedRun & { readonly _id: string }
+    return Effect.flatMap(Context.getUnsafe(context, DbRead).get(Runs, run._id), (found) => {
+      const stored = found?.document as Type<typeof Runs> | undefined
+      return stored?.state.endsWith("~") === false ? checkSamePayload(run, stored) : Effect.void
+    })
   })
 
 class Captured<A> {
@@ -57,7 +71,7 @@ export const writeMessage = Effect.fnUntraced(function* <A, R>(
     )
   // The run or the message may exist already.
   yield* writeAll(yield* DbWrite, captured.operations).pipe(
-    Effect.catchTag("DuplicateKey", () => Effect.void),
+    Effect.catchTag("DuplicateKey", () => checkRun(captured.operations[0]!)),
     Effect.orDie
   )
   return captured.value

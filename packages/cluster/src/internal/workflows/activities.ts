@@ -21,7 +21,7 @@ import { hashOfWrites, shorten } from "../storage/envelopes.ts"
 import type { CheckQuota } from "../storage/quota.ts"
 import type { Ownership } from "../leases/runnerStorage.ts"
 import * as Transaction from "../storage/transaction.ts"
-import { reportIfRaced } from "./races.ts"
+import { refuseIfRaced } from "./races.ts"
 import { CurrentStep, describe, type Replay, retryMs } from "./replay.ts"
 import * as Steps from "./steps.ts"
 import * as Store from "./store.ts"
@@ -93,7 +93,7 @@ export const make = ({ checkQuota, ownership, store, version }: Options) => {
       const _id = Store.stepId(run._id, "a", `${attempt}/${activity.name}`)
       const step = underWay.during(execute(place, activity, attempt, _id))
       const named = Steps.once(place, activity.name, attempt, step)
-      return Effect.tap(reportIfRaced("step", activity.name, named), (result) =>
+      return Effect.tap(refuseIfRaced("step", activity.name, named), (result) =>
         result._tag === "Complete"
           ? Steps.hand(place, _id, Exit.isFailure(result.exit))
           : awaitInMemory(place, _id)
@@ -162,13 +162,19 @@ const perform = Effect.fnUntraced(function* (
     Context.add(MaxOpsBeforeYield, replay.opsBeforeYield),
     Context.add(Supervisor, replay.definition.supervisor)
   )
+  let hasAddedFinalizer = false
   const execution = Effect.tap(activity.execute, () =>
-    hasFinalizers(own.scope) ? warnOfFinalizer(replay, start.name) : Effect.void
+    Effect.sync(() => (hasAddedFinalizer = hasFinalizers(own.scope)))
   )
   const result = yield* Workflow.intoResult(execution).pipe(
     Effect.provideContext(context),
     Effect.onExit(() => Effect.sync(() => void (buffer.isOpen = false)))
   )
+  // A replay does not enter a completed activity, and so could not find what that has added (WF92).
+  if (hasAddedFinalizer)
+    return void replay.halt(
+      `the activity "${start.name}" adds a compensation or a finalizer, which would not run if a later step failed; wrap the activity with withCompensation in the body instead, or use Effect.addFinalizer for a resource`
+    )
   // A block of `transact` has committed its result with its writes.
   if (replay.steps.get(start._id)?.exit !== undefined) return undefined
   if (result._tag === "Suspended")
@@ -178,18 +184,6 @@ const perform = Effect.fnUntraced(function* (
   yield* Steps.record(store, replay, { ...start, exit, endedAt }, writes)
   return undefined
 })
-
-/** The definitions of workflows, since a finalizer may be intended, and each run would repeat the warning. */
-const warned = new WeakSet<object>()
-
-/** A replay does not enter a completed activity, and so cannot find what that has added (WF92). */
-const warnOfFinalizer = ({ definition, run }: Replay, name: string) => {
-  if (warned.has(definition)) return Effect.void
-  warned.add(definition)
-  return Effect.logWarning(
-    `in ${describe(run)}, the activity "${name}" has added a compensation or a finalizer, which does not run if a later step fails; wrap the activity with withCompensation in the body of the workflow instead`
-  )
-}
 
 /** A result that does not fit its schema, or is too large, becomes a defect, and its writes are dropped (WF6). */
 const serialize = (

@@ -19,7 +19,7 @@ import type { CheckQuota } from "../storage/quota.ts"
 import type { Ownership } from "../leases/runnerStorage.ts"
 import * as Activities from "./activities.ts"
 import { makeWrite, orDie } from "./callers.ts"
-import { reportIfRaced } from "./races.ts"
+import { refuseIfRaced } from "./races.ts"
 import type { Scheduler } from "./scheduler.ts"
 import { expand } from "./shrunk.ts"
 import * as Signals from "./signals.ts"
@@ -40,11 +40,10 @@ type Engine = WorkflowEngine.WorkflowEngine["Service"]
 
 export const make = Effect.fnUntraced(function* (options: Options) {
   const { scheduler, store } = options
-  const { documents, host } = yield* Database
+  const { documents } = yield* Database
   const { getShardId } = yield* Sharding
   const write = yield* makeWrite(scheduler.commit)
-  const { warn } = host!
-  const parts = { ...options, getShardId, write, warn, version: scheduler.version }
+  const parts = { ...options, getShardId, write, version: scheduler.version }
   const steer =
     (operationsOf: (run: string) => ReadonlyArray<SingleOperation>) =>
     ({ _tag }: Workflow.Any, executionId: string) =>
@@ -87,7 +86,7 @@ export const make = Effect.fnUntraced(function* (options: Options) {
       Effect.flatMap(Effect.context<never>(), (context) => {
         const own = Context.add(withoutSpan(context), WorkflowEngine.WorkflowEngine, engine)
         const [fork, supervisor] = [Effect.runForkWith(own), Context.get(own, Supervisor)]
-        return scheduler.register({ workflow, body: body as never, fork, supervisor, warn })
+        return scheduler.register({ workflow, body: body as never, fork, supervisor })
       }),
     execute: (workflow, given) => start(workflow, given)
   } as WorkflowEngine.Encoded)
@@ -115,7 +114,7 @@ const withSpans = (
         "deferredResult",
         deferred.name,
         replay.run.id
-      )(reportIfRaced("signal", deferred.name, waits.deferredResult(deferred)))
+      )(refuseIfRaced("signal", deferred.name, waits.deferredResult(deferred)))
     ),
   scheduleClock: (workflow, given) =>
     inPlace(({ replay }) =>

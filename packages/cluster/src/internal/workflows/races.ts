@@ -1,6 +1,6 @@
 /**
- * Reports a step that a body awaits inside `Effect.timeout`, `Effect.race` or one of their variants (WF105). The
- * journal cannot store the winner of such a race, which has no name. The report does not depend on who wins, so a
+ * Refuses a step that a body awaits inside `Effect.timeout`, `Effect.race` or one of their variants (WF105). The
+ * journal cannot store the winner of such a race, which has no name. The refusal does not depend on who wins, so a
  * check finds a timeout that never fires in it.
  *
  * A supervisor recognizes the branches of a race: they start without a parent, and the fiber that has started them
@@ -72,8 +72,8 @@ const describe = (kind: Kind, name: string): string => {
   return quoted(kind, name)
 }
 
-/** Reports `wait` if a body or a compensation runs it in a race whose outcome is not stored. */
-export const reportIfRaced = <A, E, R>(kind: Kind, name: string, wait: Effect.Effect<A, E, R>) =>
+/** Refuses `wait` if a body or a compensation runs it in a race whose outcome is not stored. */
+export const refuseIfRaced = <A, E, R>(kind: Kind, name: string, wait: Effect.Effect<A, E, R>) =>
   Effect.withFiber<A, E, R>((fiber) => {
     const branch = branches.get(fiber)
     if (branch === undefined) return wait
@@ -85,18 +85,15 @@ export const reportIfRaced = <A, E, R>(kind: Kind, name: string, wait: Effect.Ef
       Context.getOrUndefined(context, WorkflowInstance) !== replay.instance
     )
       return wait
-    // The step that `Activity.retry` repeats is reported instead of its delays.
+    // The step that `Activity.retry` repeats is refused instead of its delays.
     if (name.includes(retryPrefix)) return wait
-    const report = Effect.sync(() => {
-      if (!isInRace(branch)) return
-      const [{ workflow }, what] = [replay.run, describe(kind, name)]
-      replay.definition.warn(
-        `race in ${workflow}`,
-        what,
-        () =>
-          `the workflow ${workflow} awaits ${what} inside a timeout or race whose outcome is not stored, so a replay may take a different path; move Effect.timeout or Effect.race into an activity, or use DurableDeferred.raceAll with a DurableClock.sleep as the timeout`
-      )
-    })
-    // A race blocks only after its branches have begun, so the report runs in a later turn.
-    return Effect.andThen(Effect.forkDetach(report), wait)
+    const check = Effect.suspend(() =>
+      isInRace(branch)
+        ? replay.refuse(
+            `it awaits ${describe(kind, name)} inside a timeout or race whose outcome is not stored, so a replay could take a different path; move Effect.timeout or Effect.race into an activity, or use DurableDeferred.raceAll with a DurableClock.sleep as the timeout`
+          )
+        : wait
+    )
+    // A race blocks only after its branches have begun, so the check runs in a later turn.
+    return Effect.andThen(Effect.yieldNow, check)
   })

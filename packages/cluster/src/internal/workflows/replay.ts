@@ -7,7 +7,6 @@
  *                     halted    : the claim is given back, and nothing is compensated
  * ```
  */
-import type { FunctionHost } from "@distri/core/database/node/FunctionHost"
 import type { WriteError } from "@distri/core/database/protocol/DatabaseError"
 import type { SingleOperation } from "@distri/store/command/Command"
 import * as Context from "effect/Context"
@@ -37,7 +36,6 @@ export interface Definition {
   readonly fork: (effect: Effect.Effect<void>) => Fiber.Fiber<void>
   /** That of the workflow's layer. A body also has that of `races.ts`, and an activity does not. */
   readonly supervisor: Supervisor | undefined
-  readonly warn: FunctionHost["warn"]
 }
 
 export class CurrentReplay extends Context.Service<CurrentReplay, Replay>()(
@@ -60,6 +58,17 @@ export const asPartOfRun = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Eff
     const mustWait = replay.areCompensationsPaused && !Context.get(context, IsInActivity)
     return mustWait ? Effect.interrupt : replay.underWay.during(effect)
   })
+
+/** The replay whose body or compensation this fiber runs. Undefined inside an activity, and outside a run. */
+export const bodyOf = (context: Context.Context<never>): Replay | undefined =>
+  Context.get(context, IsInActivity) ? undefined : Context.getOrUndefined(context, CurrentReplay)
+
+/** Refuses `what` in a body, since each replay would repeat it (WF120). */
+export const refuseRepeat = (what: string, fix: string): Effect.Effect<void> =>
+  Effect.withFiber(
+    ({ context }) =>
+      bodyOf(context)?.refuse(`each replay of its body would ${what} again; ${fix}`) ?? Effect.void
+  )
 
 /** After a refusal that may pass, such as that of a database without a leader. */
 export const retryMs = 200
@@ -143,6 +152,24 @@ export class Replay {
     this.instance.abandoned = true
     this.#interruptIfHalted()
     if (this.isCut) this.underWay.interrupt()
+  }
+
+  /**
+   * Ends the body with a defect, and holds the run for a release without the mistake. Unlike a failure, that undoes
+   * no step of a run which an earlier release has begun.
+   */
+  refuse(mistake: string): Effect.Effect<never> {
+    return Effect.suspend(() => {
+      this.unreadable ??= mistake
+      this.isHalted = true
+      this.instance.abandoned = true
+      // A later turn, because an interruption would hide the defect. The body may catch that, or wait for a rival.
+      const halt = Effect.forkDetach(Effect.sync(() => this.halt()))
+      return Effect.andThen(
+        halt,
+        Effect.die(new Error(`${describe(this.run)} is held: ${mistake}`))
+      )
+    })
   }
 
   cut(): void {

@@ -68,8 +68,8 @@ export const make = Effect.fnUntraced(function* (store: Store.Store, options: Op
     register: Effect.fnUntraced(function* (definition: Definition) {
       const name = definition.workflow._tag
       if (definitions.all.has(name))
-        return yield* Effect.logWarning(
-          `the workflow ${name} has two layers, and only the first runs; give each workflow a name of its own`
+        throw new Error(
+          `this node has two workflows that are named "${name}"; give each its own name`
         )
       definitions.add(definition)
       sweeps.sweepNow()

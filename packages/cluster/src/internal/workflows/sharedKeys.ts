@@ -22,6 +22,3 @@ export const hasOtherPayload = Effect.fnUntraced(
   },
   Effect.orElseSucceed(() => false)
 )
-
-export const keyIsShared = ({ _tag }: Workflow.Any, executionId: string, outcome: string) =>
-  `the run ${executionId} of ${_tag} has this key and another payload, so ${outcome}; all users share the keys of a workflow, so put the tenant into its idempotencyKey, and keep the time out of its payload`

@@ -1,5 +1,4 @@
 /** Starts runs and waits for their results: for a caller, and for a parent, whose journal records its children. */
-import type { FunctionHost } from "@distri/core/database/node/FunctionHost"
 import * as Tracing from "@distri/core/rpc/Tracing"
 import * as Cause from "effect/Cause"
 import * as Clock from "effect/Clock"
@@ -18,12 +17,13 @@ import { Cancellation } from "../storage/currentWork.ts"
 import { entityOfRun } from "../storage/envelopes.ts"
 import type { CheckQuota } from "../storage/quota.ts"
 import * as Transaction from "../storage/transaction.ts"
+import { checkSamePayload, dieOfSharedKey } from "../storage/usedKeys.ts"
 import { orDie, type Write } from "./callers.ts"
 import type { Pass } from "./pass.ts"
-import { reportIfRaced } from "./races.ts"
+import { refuseIfRaced } from "./races.ts"
 import { type Replay, retryMs } from "./replay.ts"
 import type { Scheduler } from "./scheduler.ts"
-import { hasOtherPayload, keyIsShared, textOfPayload } from "./sharedKeys.ts"
+import { hasOtherPayload, textOfPayload } from "./sharedKeys.ts"
 import * as Steps from "./steps.ts"
 import * as Store from "./store.ts"
 import { codecsOf } from "../storage/values.ts"
@@ -34,7 +34,6 @@ export interface Options {
   readonly scheduler: Scheduler
   readonly checkQuota: CheckQuota
   readonly write: Write
-  readonly warn: FunctionHost["warn"]
   readonly getShardId: Sharding["Service"]["getShardId"]
   /** Those whose runs this node may execute. */
   readonly shardGroups: ReadonlyArray<string>
@@ -71,7 +70,7 @@ export const execute = (
   const start = { ...given, workflow, _id: entityOfRun(workflow._tag, given.executionId) }
   if (given.parent !== undefined)
     return Steps.inPlace((place) =>
-      reportIfRaced("child workflow", workflow._tag, executeChild(options, place, start))
+      refuseIfRaced("child workflow", workflow._tag, executeChild(options, place, start))
     )
   const added = add(options, start)
   return given.discard ? added : Effect.andThen(added, awaitResult(options, start))
@@ -113,7 +112,11 @@ const add = Effect.fnUntraced(function* (options: Options, start: Start) {
   const room = yield* Effect.result(checkQuota(false))
   // Otherwise the write itself detects a duplicate.
   if (buffered !== undefined || room._tag === "Failure") {
-    if (isAddedBy(buffered, start)) return
+    const earlier = findAddition(buffered, start)
+    if (earlier !== undefined) {
+      const text = yield* Effect.orDie(textOfPayload(start.workflow, start.payload))
+      return yield* checkSamePayload(earlier, Store.placeText(start._id, "payload", text).fields)
+    }
     if (yield* exists) return yield* checkKey(options, start)
     yield* orDie(Effect.fromResult(room))
   }
@@ -127,22 +130,18 @@ const add = Effect.fnUntraced(function* (options: Options, start: Start) {
   yield* orDie(Effect.fail(failure))
 })
 
-/** For a run that exists already. Whoever waits for it would get the result of another's payload. */
-const checkKey = Effect.fnUntraced(function* ({ store, warn }: Options, start: Start) {
-  const { _id, discard, executionId, payload, workflow } = start
+/** For a run that exists already. The start would do nothing, and its result would be that of another's payload. */
+const checkKey = Effect.fnUntraced(function* ({ store }: Options, start: Start) {
+  const { _id, executionId, payload, workflow } = start
   const run = (yield* store.getRun(_id))?.document
-  if (run === undefined || !(yield* hasOtherPayload(store, run, workflow, payload))) return
-  if (!discard)
-    return yield* Effect.die(
-      new Error(keyIsShared(workflow, executionId, "its result is not for this caller"))
-    )
-  warn("workflow key", workflow._tag, () =>
-    keyIsShared(workflow, executionId, "nothing was started")
-  )
+  if (run !== undefined && (yield* hasOtherPayload(store, run, workflow, payload)))
+    yield* dieOfSharedKey(workflow._tag, executionId, !start.discard)
 })
 
-const isAddedBy = (writes: Effect.Success<typeof Transaction.bufferedWrites>, { _id }: Start) =>
-  writes?.some((each) => each._tag === "AddDocument" && each.document["_id"] === _id) === true
+const findAddition = (writes: Effect.Success<typeof Transaction.bufferedWrites>, { _id }: Start) =>
+  writes
+    ?.flatMap((each) => (each._tag === "AddDocument" ? [each.document as Store.Run] : []))
+    .find((document) => document._id === _id)
 
 const awaitResult = Effect.fnUntraced(function* ({ scheduler, store }: Options, start: Start) {
   const { _id, executionId, workflow } = start
@@ -263,7 +262,7 @@ const adopt = Effect.fnUntraced(function* (options: Options, place: Steps.Place,
     const writes = [...operations, Store.putStep(step)]
     const buffered = found === undefined ? yield* Transaction.bufferedWrites : undefined
     if (buffered !== undefined) {
-      if (!isAddedBy(buffered, start)) buffered.push(...writes)
+      if (findAddition(buffered, start) === undefined) buffered.push(...writes)
       return true
     }
     // Otherwise the child could start after its parent has looked for it.
