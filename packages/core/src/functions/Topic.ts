@@ -43,6 +43,12 @@ type YieldedBy<Body> = Body extends Steps<infer Y, unknown> ? Y : never
 /** Without `Effect.void`, which holds no work. */
 type ResultOf<Body> = Body extends Steps<unknown, infer A> ? Exclude<A, Effect.Effect<void>> : never
 
+/** @category configuration */
+export interface ConsumeOptions {
+  /** Says that this consumer is no other under a new name, so that it may handle all retained events. */
+  readonly from?: "oldest" | undefined
+}
+
 /** The class that `make` returns. It is never instantiated. @category models */
 export interface Topic<Name extends string, S extends Schema.Top> {
   new (_: never): {}
@@ -55,7 +61,9 @@ export interface Topic<Name extends string, S extends Schema.Top> {
   readonly publish: (event: S["Type"]) => Effect.Effect<void, never, DbWrite>
   /**
    * Runs the consumer `name`. Provide the node to this layer. Of the nodes that have it, one at a time handles the
-   * events, in order. A new name begins with the oldest event that the topic still has.
+   * events, in order. A new name begins with the oldest event that the topic still has. If the topic has a consumer
+   * that this node lacks, that may be a rename, which would apply events twice. The node then starts only with
+   * `from: "oldest"`.
    *
    * The handler is like that of a mutation: its writes commit once, with the consumer's position. It may run more
    * than once for an event, so any other effect happens at least once. If it fails, or takes over a minute, it is
@@ -63,7 +71,9 @@ export interface Topic<Name extends string, S extends Schema.Top> {
    */
   readonly consume: <Body extends Steps<Effect.Effect<any, any, any>, unknown>>(
     name: string,
-    handler: ((event: S["Type"], info: EventInfo) => Body) & NoInfer<WithoutMistake<ResultOf<Body>>>
+    handler: ((event: S["Type"], info: EventInfo) => Body) &
+      NoInfer<WithoutMistake<ResultOf<Body>>>,
+    options?: ConsumeOptions
   ) => Unless<
     YieldedBy<Body>,
     Bypass,
@@ -100,7 +110,7 @@ export const make = <const Name extends string, S extends Schema.Codec<unknown, 
   const consume = (
     name: string,
     body: (event: unknown, info: EventInfo) => unknown,
-    options?: never
+    options?: ConsumeOptions
   ) => {
     checkName(`a consumer of ${topic}`, name)
     if (typeof body !== "function")
@@ -110,16 +120,17 @@ export const make = <const Name extends string, S extends Schema.Codec<unknown, 
       toHandler((each) => body(each, info), `the consumer ${name}`)(event)
     // `Layer.fresh`, so that each node of one program runs it.
     return Layer.fresh(
-      Layer.effectDiscard(Topics.use((topics) => topics.consume({ topic, name, schema, handler })))
+      Layer.effectDiscard(
+        Topics.use((topics) => topics.consume({ ...options, topic, name, schema, handler }))
+      )
     )
   }
   // A function, so that a class can extend it and inherit these as static members.
   return Object.assign(function () {}, { topic, schema, publish, consume }) as never
 }
 
-const withoutOptions = (place: string) => Options.checker<{}>(place, {})
-const checkMake = withoutOptions("Topic.make")
-const checkConsume = withoutOptions("consume")
+const checkMake = Options.checker<{}>("Topic.make", {})
+const checkConsume = Options.checker<ConsumeOptions>("consume", { from: Options.oneOf("oldest") })
 
 /** The id of a consumer has both names, and at most 128 bytes. */
 const checkName = (what: string, name: unknown) => {

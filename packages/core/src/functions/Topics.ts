@@ -20,6 +20,7 @@ export interface EventInfo {
 export interface Definition {
   readonly topic: string
   readonly name: string
+  readonly from?: "oldest" | undefined
   readonly schema: Schema.Top
   readonly handler: (event: unknown, info: EventInfo) => Effect.Effect<unknown, unknown>
 }

@@ -1,14 +1,15 @@
 /** How long events are kept, and what an operator sees. */
 import { assert, describe, it } from "@effect/vitest"
+import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Metric from "effect/Metric"
 import * as Redacted from "effect/Redacted"
 import * as Schema from "effect/Schema"
-import { ListConsumers } from "../../src/cloud/ConsumerServices.ts"
+import { ListConsumers, SteerConsumer } from "../../src/cloud/ConsumerServices.ts"
 import * as Rules from "../../src/functions/pure/Consumer.ts"
 import { Events } from "../../src/functions/topics/storage.ts"
 import { Topic } from "../../src/index.ts"
-import { appender, type Cloud, range, test, until } from "./topics.ts"
+import { append, appender, Numbers, type Cloud, range, test, until } from "./topics.ts"
 
 const day = 24 * 60
 
@@ -27,6 +28,9 @@ const gauge = (name: string) =>
     )
     return series?.type === "Gauge" ? Number(series.state.value) : undefined
   })
+
+const forget = ({ client }: Cloud, name: string) =>
+  client.call(SteerConsumer, { action: "forget", consumer: `Numbers/${name}` })
 
 describe("retention", () => {
   test("[EV6] a new consumer begins with the events of the last hour", function* (cloud) {
@@ -55,12 +59,28 @@ describe("retention", () => {
     assert.deepEqual(yield* cloud.awaitList("b", 3), range(3))
   })
 
-  test("[EV7] a consumer is forgotten after 30 days, and repeats nothing if it returns", function* (cloud) {
+  test("[EV9] a renamed consumer does not start, unless it says that it is new", function* (cloud) {
+    const stop = yield* cloud.consume(appender("a"))
+    yield* Effect.all([cloud.publish(1), cloud.awaitList("a", 1)])
+    const stopSibling = yield* cloud.consume(appender("sibling"))
+    yield* Effect.all([cloud.awaitList("sibling", 1), stop, stopSibling])
+    const refusalOf = (name: string) =>
+      Effect.map(Effect.flip(Effect.sandbox(cloud.consume(appender(name)))), Cause.pretty)
+    assert.match(yield* refusalOf("b"), /lacks Numbers\/a.*restore the name "a".*from: "oldest"/)
+    yield* Effect.all([forget(cloud, "a"), forget(cloud, "sibling")])
+    assert.include(yield* refusalOf("c"), "would apply events twice")
+    assert.deepEqual([yield* cloud.list("b"), yield* cloud.list("c")], [[], []])
+    yield* cloud.consume(Numbers.consume("d", (each) => append("d", each), { from: "oldest" }))
+    assert.deepEqual(yield* cloud.awaitList("d", 1), [1])
+  })
+
+  test("[EV7] only an operator forgets a consumer, which repeats nothing if it returns", function* (cloud) {
     const stop = yield* cloud.consume(appender("b"))
     yield* Effect.all([cloud.publish(0), cloud.awaitList("b", 1), stop, cloud.publish(1)])
-    assert.equal(yield* storedAfter(cloud, 31 * day), 1, "the nodes have only just noticed")
-    assert.equal(yield* storedAfter(cloud, 61), 0)
-    assert.match(cloud.logged.join("\n"), /Error .*Numbers\/b .*forgotten, and misses 1 event/)
+    assert.equal(yield* storedAfter(cloud, 400 * day), 1)
+    assert.equal(yield* storedAfter(cloud, 120), 1)
+    yield* forget(cloud, "b")
+    assert.equal(yield* storedAfter(cloud, 1), 0)
     yield* Effect.all([cloud.publish(2), cloud.consume(appender("b"))])
     assert.deepEqual(yield* cloud.awaitList("b", 2), [0, 2])
     assert.equal((yield* cloud.client.call(ListConsumers, undefined))[0]!.state, "idle")

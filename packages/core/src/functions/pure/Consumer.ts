@@ -67,7 +67,6 @@ export const claimAfterMs = (
 }
 
 const minuteMs = 60_000
-export const forgetAfterDays = 30
 
 /** A consumer as one version of the database has it. */
 export interface Progress {
@@ -91,11 +90,11 @@ export const stateOf = (progress: Progress, nowMs: number) => {
 }
 
 /**
- * `watchedMs`: how long this node has itself seen the consumer absent. After a restore, a long outage or a jump of the
- * clock, every consumer looks old at first.
+ * Whether a new consumer of the same topic could repeat what `other` has done or will do, if it is `other` under a new
+ * name (EV9). `oldestMs`: the log time of the topic's oldest event.
  */
-export const shouldForget = (progress: Progress, nowMs: number, watchedMs: number): boolean =>
-  absentMs(progress, nowMs) > forgetAfterDays * 24 * 60 * minuteMs && watchedMs > 60 * minuteMs
+export const couldBeRepeated = (other: Consumer, oldestMs = Infinity): boolean =>
+  other.handled > 0 && (!other.isForgotten || other.position.atMs >= oldestMs)
 
 /**
  * The log time before which the events of a topic may be deleted (EV6). An event that no consumer needs stays for a

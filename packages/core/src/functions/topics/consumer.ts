@@ -24,14 +24,21 @@ import * as HotKeys from "../mutations/hotKeys.ts"
 import * as Rules from "../pure/Consumer.ts"
 import * as Round from "./round.ts"
 import {
+  allConsumers,
   consumers,
   getConsumer,
   nextEvents,
+  oldestEvents,
   type StoredConsumer,
   updateConsumer
 } from "./storage.ts"
 
-interface Local extends Round.Runner {
+interface Runner extends Round.Runner {
+  /** Whether this node runs that consumer. */
+  readonly hasConsumer: (topic: string, name: string) => boolean
+}
+
+interface Local extends Runner {
   readonly id: string
   /** Opens when the topic has new events, or the node stops. */
   readonly wake: Latch.Latch
@@ -46,6 +53,8 @@ const pollMs = 250
 /** How long the start of the layer waits for the registration, and its end for the running round. */
 const startTimeout = "5 seconds"
 const stopTimeout = "3 seconds"
+/** How much later the layers of a node's other consumers may start. */
+const siblingsTimeout = "1 second"
 const releaseTimeoutMs = 1000
 /** A single event that is refused this often in a row has failed. Fewer times, another write may be the cause. */
 const refusalsMax = 3
@@ -54,7 +63,7 @@ const lastingFaults = 20
 const faultsPerWarning = 1200
 
 export const start = Effect.fnUntraced(function* (
-  runner: Round.Runner,
+  runner: Runner,
   wake: Latch.Latch,
   guard: Halt["Service"]["guard"]
 ) {
@@ -79,8 +88,11 @@ const run = Effect.fnUntraced(function* (local: Local, registered: Deferred.Defe
     }
     const consumer = getConsumer(host.current(), local.id)
     if (consumer === undefined) {
-      yield* attempt(register(local))
-      continue
+      const refusal = yield* attempt(register(local))
+      if (typeof refusal !== "string") continue
+      // The layer may have stopped waiting.
+      yield* Effect.logError(refusal)
+      return void (yield* Deferred.die(registered, new Error(refusal)))
     }
     yield* Deferred.succeed(registered, undefined)
     if (consumer.holder !== host.node) yield* standBy(local, consumer)
@@ -106,9 +118,27 @@ const hasEvents = ({ host }: Local, consumer: StoredConsumer): Effect.Effect<boo
     Effect.eventually
   )
 
-const register = ({ host, id, name, topic }: Local) => {
+/** A consumer that this node lacks, and of which `local` may be a new name (EV9). */
+const findPredecessor = Effect.fnUntraced(function* ({ hasConsumer, host, topic }: Local) {
+  const state = yield* host.latest
+  const others = allConsumers(state).filter(
+    (each) => each.topic === topic && !hasConsumer(topic, each.name)
+  )
+  if (others.length === 0) return undefined
+  const oldestMs = (yield* host.run(() => oldestEvents(state))).get(topic)
+  return others.find((each) => Rules.couldBeRepeated(each, oldestMs))
+})
+
+/** Returns the reason if the consumer must not run. */
+const register = Effect.fnUntraced(function* (local: Local) {
+  const { from, host, id, name, topic } = local
+  if (from === undefined && (yield* findPredecessor(local)) !== undefined) {
+    const other = yield* Effect.delay(findPredecessor(local), siblingsTimeout)
+    if (other !== undefined && getConsumer(host.current(), id) === undefined)
+      return `the consumer ${id} is new, and this node lacks ${other._id}. If you have renamed it, restore the name "${other.name}", or it would apply events twice. If it is another consumer, write consume("${name}", handler, { from: "oldest" })`
+  }
   if (Tree.get(host.current().collections, consumers) === undefined)
-    return host.write({ _tag: "CreateCollection", collection: consumers })
+    return void (yield* host.write({ _tag: "CreateCollection", collection: consumers }))
   const document = {
     _id: id,
     topic,
@@ -120,8 +150,8 @@ const register = ({ host, id, name, topic }: Local) => {
     failure: null,
     isForgotten: false
   } satisfies Rules.Consumer
-  return host.write({ _tag: "AddDocument", collection: consumers, document })
-}
+  return void (yield* host.write({ _tag: "AddDocument", collection: consumers, document }))
+})
 
 /** Ends when the consumer has changed, or this node has tried to claim it. */
 const standBy = Effect.fnUntraced(function* (local: Local, consumer: StoredConsumer) {

@@ -37,14 +37,15 @@ const make = Effect.fnUntraced(function* (node: string, offered: Services) {
   let waiters: Waiters | undefined
   const consume = Effect.fnUntraced(function* (definition: Definition) {
     schemas.set(definition.topic, definition.schema)
-    const wake = yield* (waiters ??= makeWaiters(host))(definition)
+    const { hasConsumer, wakeOf } = (waiters ??= makeWaiters(host))
+    const wake = yield* wakeOf(definition)
     const own = Tracing.withoutSpan(yield* Effect.context<never>())
     const name = `the consumer ${definition.topic}/${definition.name}`
     const context = Context.merge(
       inBackground(own, name),
       yield* queriesFor(name, offered, Context.merge(host.context, own))
     )
-    yield* Consumer.start({ ...definition, host, context }, wake, guard)
+    yield* Consumer.start({ ...definition, host, context, hasConsumer }, wake, guard)
   })
 
   return Topics.of({
@@ -64,7 +65,7 @@ const make = Effect.fnUntraced(function* (node: string, offered: Services) {
 
 type Waiters = ReturnType<typeof makeWaiters>
 
-/** The function returns a latch that opens whenever the consumer's topic gets an event, until the scope closes. */
+/** `wakeOf` returns a latch that opens whenever the consumer's topic gets an event, until the scope closes. */
 const makeWaiters = (host: Host.Host) => {
   const byTopic = new Map<unknown, Map<string, Latch.Latch>>()
   const changed = new Set<unknown>()
@@ -80,7 +81,7 @@ const makeWaiters = (host: Host.Host) => {
     for (const topic of changed) byTopic.get(topic)?.forEach((latch) => latch.openUnsafe())
     changed.clear()
   })
-  return ({ name, topic }: Definition) =>
+  const wakeOf = ({ name, topic }: Definition) =>
     Effect.acquireRelease(
       Effect.sync(() => {
         const ofTopic = byTopic.get(topic) ?? new Map<string, Latch.Latch>()
@@ -94,4 +95,6 @@ const makeWaiters = (host: Host.Host) => {
       }),
       () => Effect.sync(() => byTopic.get(topic)!.delete(name))
     )
+  const hasConsumer = (topic: string, name: string) => byTopic.get(topic)?.has(name) === true
+  return { hasConsumer, wakeOf }
 }

@@ -1,6 +1,6 @@
 /**
  * Watches all topics, whether or not this node has their consumers. Every node has the metrics of their lag. The leader
- * also deletes old events, warns of a consumer that no node runs, and at last forgets it (EV6, EV7).
+ * also deletes old events, and warns of a consumer that no node runs (EV6, EV7).
  */
 import * as Effect from "effect/Effect"
 import * as Base from "@distri/store/state/Base"
@@ -117,42 +117,32 @@ const reportAbsent = (host: Host, onSample: OnSample) => {
   let absent = new Map<string, Status>()
   /** Those that have had no step since the last sample. */
   let unseen = new Set<string>()
-  const absences = new Map<string, { readonly sinceMs: number; warnAtMs: number }>()
+  const warnAtMs = new Map<string, number>()
   const step = Effect.fnUntraced(function* (id: string) {
     if (!unseen.delete(id)) return
-    const [status, elapsedMs] = [absent.get(id)!, host.elapsedMs()]
-    const { backlog, consumer } = status
+    const elapsedMs = host.elapsedMs()
     // The first warning waits for a sample or two, because the nodes of a cloud do not start at once.
-    const absence = absences.get(id) ?? { sinceMs: elapsedMs, warnAtMs: elapsedMs + 15_000 }
-    absences.set(id, absence)
-    if (Rules.shouldForget(status, host.nowMs(), elapsedMs - absence.sinceMs)) {
-      yield* forget(host, consumer)
-      yield* Effect.logError(
-        `no node has run the consumer ${id} for ${Rules.forgetAfterDays} days, so it is forgotten, and misses ${backlog} events`
-      )
-    } else if (elapsedMs >= absence.warnAtMs) {
-      absence.warnAtMs = elapsedMs + warnEveryMs
-      yield* Effect.logWarning(
-        `no node runs the consumer ${id}, and ${backlog} events are kept for it, for up to ${Rules.forgetAfterDays} days; start a node that has it or, if the program no longer does, run: distri consumers forget ${id}`
-      )
-    }
+    if (!warnAtMs.has(id)) warnAtMs.set(id, elapsedMs + 15_000)
+    if (elapsedMs < warnAtMs.get(id)!) return
+    warnAtMs.set(id, elapsedMs + warnEveryMs)
+    yield* Effect.logWarning(
+      `no node runs the consumer ${id}, and ${absent.get(id)!.backlog} events are kept for it; start a node that has it or, if the program no longer does, run: distri consumers forget ${id}`
+    )
   })
   return leaderTask({
-    name: "the removal of an absent consumer",
+    name: "the report of an absent consumer",
     onChange: (wake) =>
       onSample((statuses) => {
         const found = statuses.filter((status) => Rules.isAbsent(status, host.nowMs()))
         absent = new Map(found.map((status) => [status.consumer._id, status]))
         unseen = new Set(absent.keys())
-        for (const id of absences.keys()) if (!absent.has(id)) absences.delete(id)
+        for (const id of warnAtMs.keys()) if (!absent.has(id)) warnAtMs.delete(id)
         wake()
       }),
     hasWork: () => absent.size > 0,
     items: () => Effect.succeed(unseen),
     step,
-    // The consumer has returned.
-    isTransient: ({ _tag }) => _tag === "BatchRefused",
-    reset: () => absences.clear()
+    reset: () => warnAtMs.clear()
   })
 }
 
