@@ -97,7 +97,9 @@ const drawStep = (draw: Draw, at: number): Step => {
 export const withDefaultSteps = (history: History): History => {
   const random = new Random(history.seed, "defaults")
   const some = (...fields: Array<string>) => fields.filter(() => random.chance(0.4))
-  const [never, later] = [some("plan", "made"), some("members", "made")]
+  const never = some("plan", "made")
+  // A release that adds a default from the clock is refused (DB86). The draw stays, so that each seed keeps its steps.
+  const later = some("members", "made").filter((field) => field !== "made")
   const releases = history.releases.map((release, at) =>
     Record.map(release, (shape) => ({
       ...shape,

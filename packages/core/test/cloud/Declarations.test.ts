@@ -1,7 +1,7 @@
 /** What a node does about a stored collection that differs from its declaration. `DeclarationsModel` has deploys. */
 import { date } from "@distri/store/value/Compare"
 import { assert } from "@effect/vitest"
-import { Cause, Effect, Exit, Schema } from "effect"
+import { Cause, DateTime, Effect, Exit, Schema } from "effect"
 import { Collection } from "../../src/index.ts"
 import { doc } from "../database/releases.ts"
 import { type Cloud, onDisk, test } from "../functions/mutations.ts"
@@ -80,6 +80,24 @@ test(
     assert.equal(yield* start(notes(unique)), "ready")
   },
   { ...onDisk, collections: [notes(unique)] }
+)
+
+const withDefault = (name: string, value: Effect.Effect<Date>) =>
+  notes({ document: doc({ [name]: Schema.Date.pipe(Schema.withDecodingDefaultKey(value)) }) })
+
+test(
+  "[DB86] a document that would show another default at each read stops the release",
+  function* (cloud) {
+    const { add, start } = toolsFor(cloud)
+    yield* add({ _id: "old", code: "a", until: date(1) })
+    assert.include(
+      yield* start(withDefault("made", DateTime.nowAsDate)),
+      `without "made", such as "old"`
+    )
+    assert.equal(yield* start(withDefault("until", DateTime.nowAsDate)), "ready")
+    assert.equal(yield* start(withDefault("made", Effect.succeed(date(0)))), "ready")
+  },
+  { ...onDisk, collections: [notes()] }
 )
 
 test(

@@ -325,14 +325,12 @@ test(
     }
     const Prices = Collection.make("prices", { ...options, triggers: ["note"] })
     const stored = cloud.client.collection(Collection.make("prices", { document: Old }))
-    yield* Effect.andThen(
-      stored.create,
-      stored.addAll(["a", "b"].map((id) => ({ _id: id, euros: 1 })))
-    )
-    // A new schema would be refused beside the invalid document.
+    yield* stored.create
+    // A new schema would be refused beside these documents, which an older node may still write.
     yield* cloud
       .start(7404, { collections: [Collection.make("prices", options)], voter: false })
       .pipe(Effect.flatMap(({ stop }) => stop))
+    yield* stored.addAll(["a", "b"].map((id) => ({ _id: id, euros: 1 })))
     yield* cloud.client.documents.execute({
       _tag: "AddDocument",
       collection: "prices",

@@ -3,7 +3,6 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Schedule from "effect/Schedule"
 import type * as Collection from "../../../database/collection/Collection.ts"
-import { findUnstableDefaults } from "../../../database/collection/internal/upgrades/determinism.ts"
 import { suppliedBy } from "../../../database/collection/internal/upgrades/supplied.ts"
 import type { References } from "../../../database/node/internal/references.ts"
 import * as Gate from "../../../functions/references/gate.ts"
@@ -86,11 +85,6 @@ const start = Effect.fnUntraced(function* (
     yield* fork(Effect.andThen(caughtUp, reportInherited(host)))
     yield* fork(Effect.andThen(caughtUp, adopt(host)))
   }
-  for (const definition of changing)
-    for (const field of findUnstableDefaults(definition))
-      yield* Effect.logWarning(
-        `the default of "${field}" in "${definition.collection}" is random or reads the clock, so each read of a document without that field shows another value. Use a constant, or run "distri migrate" to store one`
-      )
   // A default stays in a schema for good, and to read all documents of an engine at each start would cost too much.
   for (const definition of changing.filter(({ upgrades }) => upgrades?.length || !host.isExternal))
     yield* fork(

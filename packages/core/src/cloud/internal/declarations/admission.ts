@@ -15,6 +15,7 @@ import type { Document } from "@distri/store/value/Value"
 import type { Any } from "../../../database/collection/Collection.ts"
 import * as DocumentCodec from "../../../database/collection/internal/documentCodec.ts"
 import { currentForm } from "../../../database/collection/internal/upgrades/currentForm.ts"
+import { findUnstableDefaults } from "../../../database/collection/internal/upgrades/determinism.ts"
 import {
   suppliedBy,
   uniqueOnSupplied
@@ -90,13 +91,23 @@ export const check = Effect.fnUntraced(function* (host: Host, state: State, defi
   const isKnown = retired.some((each) => each.isAdmitted && each.schema === schema)
   if (isKnown && expires === undefined && unique.length === 0) return
   const total = Base.size(Tree.get(state.collections, collection)!)
-  const { dated, duplicate, invalid } = yield* scan(host, definition, { expires, total, unique })
+  const { dated, duplicate, invalid, lacking } = yield* scan(host, definition, {
+    expires,
+    total,
+    unique
+  })
   if (!isKnown && invalid.count > 0)
     return yield* new Refused({
       collection,
       problem: `has documents that do not match its schema (${invalid.count}, such as "${invalid.id}")`,
       fix: `Make the field optional, give it a default, or add a Collection.upgrade. Or repair the documents ${onPrevious}`,
       detail: invalid.issue
+    })
+  if (!isKnown && lacking !== undefined)
+    return yield* new Refused({
+      collection,
+      problem: `has documents without "${lacking.field}", such as "${lacking.id}". Its decoding default is random or reads the clock, so each read would show another value`,
+      fix: `Make that default a constant, and compute the value of a new document with Schema.withConstructorDefault. Or, if the previous release has this default, run "distri migrate" ${onPrevious}`
     })
   if (duplicate !== undefined) return yield* duplicates(collection, duplicate.index, duplicate.id)
   if (dated > 0)
@@ -115,7 +126,9 @@ interface Sought {
 
 const scan = Effect.fnUntraced(function* (host: Host, definition: Any, sought: Sought) {
   const { collection } = definition
-  const { decode } = DocumentCodec.make(definition)
+  const { decode, upgrade } = DocumentCodec.make(definition)
+  const unstable = findUnstableDefaults(definition)
+  let lacking: { field: string; id: string } | undefined
   const invalid = { count: 0, id: "", issue: "" }
   const seen = sought.unique.map(() => new Set<string>())
   let [done, dated] = [0, 0]
@@ -126,6 +139,11 @@ const scan = Effect.fnUntraced(function* (host: Host, definition: Any, sought: S
     if (Exit.isFailure(decoded) && invalid.count++ === 0) {
       const error = Object(Cause.squash(decoded.cause))
       Object.assign(invalid, { id, issue: error.issue ?? `the schema throws ${String(error)}` })
+    }
+    if (unstable.length > 0 && Exit.isSuccess(decoded)) {
+      const upgraded = yield* Effect.orDie(upgrade(found))
+      const field = unstable.find((name) => upgraded[name] === undefined)
+      if (field !== undefined) lacking ??= { field, id }
     }
     if (sought.expires === undefined && seen.length === 0) return
     const document = (
@@ -154,7 +172,7 @@ const scan = Effect.fnUntraced(function* (host: Host, definition: Any, sought: S
     isWork: true
   })
   yield* (yield* CurrentStart).during(step, reading)
-  return { dated, duplicate, invalid }
+  return { dated, duplicate, invalid, lacking }
 })
 
 /** Undefined unless the document has exactly one value at each path. The migration reports other duplicates. */
