@@ -256,6 +256,24 @@ it.live("[CM14] changes many runs or jobs only with --state and --yes, and repor
   })
 )
 
+it.live("[WF117] failed cron runs are listed, and are deleted together after a confirmation", () =>
+  Effect.gen(function* () {
+    const failed: Work.WorkSummary = {
+      ...summary,
+      crons: [{ name: "Report", failed: 2 }],
+      held: [{ ...summary.held[0]!, state: "set-aside", isFailed: true }],
+      space: { ...summary.space, fullInMs: 5 * hour }
+    }
+    assert.match(render.workflowSummary(failed, nowMs), /FAILED\n.* 2\n.* failed .*space in 5h/s)
+    assert.match(render.workflowHints(failed).at(-1)!, /retry --cron Report --yes$/)
+    const { succeed, takeActions } = yield* start([])
+    yield* Effect.exit(succeed("workflows delete --cron Report"))
+    assert.isEmpty(takeActions())
+    yield* succeed("workflows delete --cron Report --yes")
+    assert.deepStrictEqual(takeActions(), ["delete ClusterCron/Report"])
+  })
+)
+
 const notesOf = (overrides: Partial<Handlers>, ...lines: ReadonlyArray<string>) =>
   Effect.flatMap(start([], overrides), ({ succeed }) =>
     Effect.forEach(lines, (line) => Effect.map(succeed(`queues ${line}`), ({ stderr }) => stderr))

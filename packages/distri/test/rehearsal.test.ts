@@ -25,7 +25,7 @@ long(it.live)(
     Effect.map(deploy("previous", "activity"), ({ finding }) => {
       assert.match(
         finding!.detail,
-        /^after the deploy: the workflow Remind cannot be decoded.*charge/
+        /^after the deploy: the workflow Remind cannot go on in this release.*charge/
       )
       assert.notInclude(finding!.detail, "secret")
     })

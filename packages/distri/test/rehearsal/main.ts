@@ -19,7 +19,7 @@ const { values } = parseArgs({
 const documents = Number(values.documents ?? 100_000)
 const expected = Object.entries({
   required: "documents of orders do not match the schema at currency",
-  activity: "the workflow Remind cannot be decoded",
+  activity: "the workflow Remind cannot go on in this release",
   unique: "the collection orders cannot be created as it is declared",
   good: "passed"
 }).filter(([release]) => release === (values.only ?? release))
