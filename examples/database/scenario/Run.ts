@@ -42,7 +42,7 @@ export const run = Effect.fnUntraced(function* (print: Print) {
 
   const { after, watches } = yield* injectFaults(print, cloud, writer, watcher)
   const compared = yield* compare(print, cloud, writer, watcher)
-  const reads = yield* Cloud.answered(cloud, second.address, "ReadCollection")
+  const reads = yield* Cloud.answered(cloud, second.address, "distri/Find")
   return {
     nodes: addresses.length,
     added,
