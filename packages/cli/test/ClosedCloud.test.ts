@@ -16,7 +16,11 @@ class Notes extends Collection.make("notes", {
 }) {}
 
 const withKey = (DISTRI_KEY: string | undefined) =>
-  Effect.provideService(Environment, { DISTRI_KEY, DISTRI_SECRET: "s".repeat(32) })
+  Effect.provideService(Environment, {
+    DISTRI_KEY,
+    DISTRI_SECRET: "s".repeat(32),
+    DISTRI_DATA: ":memory:"
+  })
 
 const useAll = Effect.fnUntraced(function* () {
   const node = yield* startNode({ collections: [Notes], database: "nodes" })
