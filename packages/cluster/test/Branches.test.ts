@@ -178,14 +178,25 @@ for (const [what, body] of [
     })
   )
 
-simulated("[WF92] a compensation that is added inside an activity holds the run", () =>
+simulated("[WF92] an activity that adds a compensation runs once, and holds the run", () =>
   Effect.gen(function* () {
-    const inside = Activity.make({ name: "outer", execute: Effect.asVoid(reserve("a", 0)) })
+    let calls = 0
+    const execute = undoable(
+      "a",
+      Effect.sync(() => void calls++)
+    )
+    const inside = Activity.make({ name: "outer", execute })
     const { deploy, id, program, run } = yield* start(Effect.all([inside, step("later")]))
-    yield* Effect.andThen(deploy(program), Effect.sleep("3 seconds"))
-    const { cause } = yield* run(untilState(id, "waiting"))
-    assert.include(cause, `the activity "outer" adds a compensation`)
-    assert.deepEqual(yield* run(written), ["a"])
+    for (let restarts = 0; restarts < 3; restarts++) {
+      const { cause } = yield* run(untilState(id, "waiting"))
+      assert.match(cause!, /the activity "outer" adds a compensation.* retry the run/)
+      yield* Effect.andThen(deploy(program), Effect.sleep("3 seconds"))
+    }
+    assert.deepEqual([calls, yield* run(written)], [1, []])
+    const client = yield* run(Effect.service(Client))
+    yield* client.call(SteerRun, { workflow: "Flow", id, action: "retry" })
+    yield* run(untilState(id, "completed"))
+    assert.deepEqual([calls, yield* run(written)], [1, ["later"]])
   })
 )
 

@@ -170,19 +170,26 @@ const perform = Effect.fnUntraced(function* (
     Effect.provideContext(context),
     Effect.onExit(() => Effect.sync(() => void (buffer.isOpen = false)))
   )
-  // A replay does not enter a completed activity, and so could not find what that has added (WF92).
-  if (hasAddedFinalizer)
-    return void replay.halt(
-      `the activity "${start.name}" adds a compensation or a finalizer, which would not run if a later step failed; wrap the activity with withCompensation in the body instead, or use Effect.addFinalizer for a resource`
-    )
   // A block of `transact` has committed its result with its writes.
-  if (replay.steps.get(start._id)?.exit !== undefined) return undefined
+  const block = replay.steps.get(start._id)
+  if (block?.exit !== undefined) {
+    if (hasAddedFinalizer) yield* markBlock(replay, block)
+    return undefined
+  }
   if (result._tag === "Suspended")
     return (yield* suspend(store, replay, start, buffer, result)) ? result : undefined
   const { exit, writes } = yield* serialize(activity, result.exit, unwritten(replay, start, buffer))
-  const endedAt = yield* Clock.currentTimeMillis
-  yield* Steps.record(store, replay, { ...start, exit, endedAt }, writes)
+  const step: Start = { ...start, exit, endedAt: yield* Clock.currentTimeMillis }
+  if (hasAddedFinalizer) step.hasLostFinalizer = true
+  if ((yield* Steps.record(store, replay, step, writes)) && hasAddedFinalizer) replay.halt()
   return undefined
+})
+
+const markBlock = Effect.fnUntraced(function* (replay: Replay, block: Store.Step) {
+  const set = { hasLostFinalizer: true }
+  yield* Effect.ignore(replay.write([Store.putStep(block, { set })], 0))
+  replay.steps.set(block._id, { ...block, ...set })
+  replay.halt()
 })
 
 /** A result that does not fit its schema, or is too large, becomes a defect, and its writes are dropped (WF6). */

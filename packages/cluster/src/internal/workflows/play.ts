@@ -28,8 +28,10 @@ const crashCounts = ["crashes", "strikes"]
 export const play = Effect.fnUntraced(function* (owner: Owner, replay: Replay, isNew: boolean) {
   const { store } = owner
   if (!isNew)
-    for (const { document } of yield* store.journalOf(replay.run._id))
+    for (const { document } of yield* store.journalOf(replay.run._id)) {
       replay.steps.set(document._id, document)
+      if (document.hasLostFinalizer) replay.halt()
+    }
   const text = yield* store.textOf(replay.run, "payload")
   if (text === undefined || !replay.holdsClaim) return
   const payload = yield* Effect.exit(codecsOf(replay.definition.workflow).payload.parse(text))
@@ -41,12 +43,21 @@ export const play = Effect.fnUntraced(function* (owner: Owner, replay: Replay, i
     const exit = yield* Effect.exit(execute(owner, replay, payload.value))
     if (!replay.isHalted) return yield* settle(owner, replay, yield* resultOf(replay, exit))
   }
-  const { claim, run, unreadable } = replay
+  const { claim, run } = replay
   if (run.claim !== claim) return
+  const unreadable = lostFinalizersOf(replay) ?? replay.unreadable
   const release =
     unreadable === undefined ? { set: { claim: null } } : owner.waiting(run, unreadable)
   yield* Effect.ignore(replay.write([], 0, release))
 })
+
+/** A replay does not enter a completed activity, and so cannot find what that has added (WF92). */
+const lostFinalizersOf = ({ steps }: Replay) => {
+  const names = [...steps.values()].flatMap((step) => (step.hasLostFinalizer ? step.name : []))
+  return names.length === 0
+    ? undefined
+    : `the activity "${names.join(`" and "`)}" adds a compensation or a finalizer, which would not run if a later step failed; wrap the activity with withCompensation in the body instead, or use Effect.addFinalizer for a resource. Its result is stored; then retry the run to let it go on`
+}
 
 /** Gives the node a defect with its stack, which the journal does not store. Returns the line to log. */
 const kept = ({ payload, run }: Replay, what: string, cause: Cause.Cause<unknown>) =>

@@ -43,7 +43,8 @@ export const make = Effect.fnUntraced(function* (store: Store.Store, retention: 
       ...(toUndo.length > 0 && run.cancel !== "now" && { cancel: "undo" })
     }
     const unset = ["ended", "result", "cause", "isDefect", "crashes", "strikes"]
-    yield* execute(Store.updateRun(run._id, { ifRev: rev, set, unset }), {
+    const releases = state === "waiting" ? yield* releasesOf(store, run) : []
+    yield* execute(Store.updateRun(run._id, { ifRev: rev, set, unset }), ...releases, {
       _tag: "DeleteDocuments",
       collection: Store.steps,
       filter: { _id: { $in } }
@@ -70,6 +71,14 @@ export const make = Effect.fnUntraced(function* (store: Store.Store, retention: 
 
   return { cancel, retry, delete: remove }
 })
+
+/** With a retry, the operator accepts the loss of the finalizers that hold the run (WF92). */
+const releasesOf = (store: Store.Store, run: Run) =>
+  Effect.map(store.journalOf(run._id), (journal) =>
+    journal
+      .filter(({ document }) => document.hasLostFinalizer)
+      .map(({ document }) => Store.putStep(document, { unset: ["hasLostFinalizer"] }))
+  )
 
 /** Frees the ids of its completed jobs. Otherwise a new run with its key would offer them in vain. */
 const jobDeletionsOf = (store: Store.Store, { _id: run }: Run) =>

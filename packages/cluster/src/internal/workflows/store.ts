@@ -91,6 +91,8 @@ export type Step = {
   readonly isNested?: boolean
   /** Its branch has ended first. Of a child: its parent has cancelled it. */
   readonly isLate?: boolean
+  /** It has added a compensation or a finalizer, which no replay finds. That holds its run until a retry (WF92). */
+  readonly hasLostFinalizer?: boolean
   /** Of a transactional activity that has suspended: the hashes of the writes that it has committed. */
   readonly committed?: ReadonlyArray<string>
 }
