@@ -8,6 +8,7 @@ import { long } from "../../harness/tags.ts"
 import { CronJob, Queue, transact } from "../src/index.ts"
 import { eventually } from "./cloud.ts"
 import {
+  failureOf,
   Flow,
   makeCloud,
   Notes,
@@ -28,6 +29,36 @@ const makeBank = () => {
   const call = Effect.suspend(() => (bank.isDown ? Effect.fail("the bank is down") : Effect.void))
   return { bank, call }
 }
+
+for (const place of ["at once", "in a transaction"])
+  simulated(`[WF83] [WF117] an offer with the id of a failed job runs or fails: ${place}`, () =>
+    Effect.gen(function* () {
+      const { deploy, run } = yield* makeCloud({ options: { keepFinished: "10 seconds" } })
+      const { bank, call } = makeBank()
+      const keep = (text: string) => Payouts.offer(text, { id: "sync", ifExists: "keep" })
+      yield* deploy(
+        Layer.merge(
+          Payouts.consume((text) => Effect.andThen(call, write(text))),
+          Flow.toLayer(({ id }) =>
+            transact("offer", function* () {
+              yield* keep(id.slice(0, 1))
+            })
+          )
+        )
+      )
+      let count = 0
+      const offer = (text: string) =>
+        run(place === "at once" ? keep(text) : Flow.execute({ id: `${text}${count++}` }))
+      yield* Effect.andThen(offer("a"), Effect.sleep("2 seconds"))
+      bank.isDown = false
+      assert.include(yield* failureOf(run(Payouts.offer("a", { id: "sync" }))), "has failed")
+      yield* Effect.andThen(offer("a"), Effect.sleep("20 seconds"))
+      assert.include(yield* failureOf(offer("b")), "retry or delete that job")
+      assert.deepEqual(yield* run(written), [])
+      yield* Effect.andThen(offer("a"), Effect.sleep("2 seconds"))
+      assert.deepEqual(yield* run(written), ["a"])
+    })
+  )
 
 simulated("[WF117] a failed job and a failed run outlast keepFinished, and can be retried", () =>
   Effect.gen(function* () {

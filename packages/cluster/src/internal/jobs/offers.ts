@@ -31,13 +31,13 @@ import { jobPrefix } from "../storage/effectInternals.ts"
 import { dateOf, hashOf } from "../storage/envelopes.ts"
 import * as GroupCommit from "../storage/groupCommit.ts"
 import type { CheckQuota } from "../storage/quota.ts"
-import { asPartOfRun } from "../workflows/replay.ts"
+import { asPartOfRun, bodyOf } from "../workflows/replay.ts"
 import * as Withdrawal from "../workflows/withdrawal.ts"
 import { addDebounced } from "./debounce.ts"
 import type { OfferOptions } from "./options.ts"
 import * as Policy from "./policy.ts"
 import { laneFieldsOf } from "./upkeep.ts"
-import { checkUsedId } from "./usedIds.ts"
+import { checkUsedId, type HasLapsed, isRetryOf } from "./usedIds.ts"
 import { writeAll } from "../storage/inMutation.ts"
 import { defaultPriority } from "./pure/Lanes.ts"
 import {
@@ -148,7 +148,7 @@ const refuseInBody = Effect.fnUntraced(function* (name: string) {
 })
 
 /** If the queue already has a job with this id, `usedIds.ts` decides, unless the offer replaces that. */
-const addTo = (write: DbWrite["Service"], { operationsOfOffer }: Runner, offer: Offer) =>
+const addTo = (write: DbWrite["Service"], { hasLapsed, operationsOfOffer }: Runner, offer: Offer) =>
   Effect.flatMap(operationsOfOffer(offer), (operations) => {
     if (offer.debounce) return addDebounced(write, offer, operations)
     const adding = writeAll(write, operations)
@@ -157,11 +157,10 @@ const addTo = (write: DbWrite["Service"], { operationsOfOffer }: Runner, offer: 
       Effect.gen(function* () {
         if (yield* freeId(write, offer)) return yield* adding
         // Not from the replica, which lacks a job that this transaction has offered.
-        yield* checkUsedId(
-          offer,
-          yield* readJob(hashOf(offer.name, offer.id)),
-          /* isInTransaction */ true
-        )
+        const stored = yield* readJob(hashOf(offer.name, offer.id))
+        if (stored && hasLapsed(stored) && isRetryOf(offer, stored, undefined))
+          return yield* Effect.andThen(freeId(write, { ...offer, ifExists: "replace" }), adding)
+        yield* checkUsedId(offer, stored, hasLapsed, /* isInTransaction */ true)
       })
     )
   })
@@ -258,7 +257,10 @@ export const makeOperationsOfOffer = (
 const hasEnded = { state: { $in: ["completed", "failed"] } } as const
 
 /** Builds the store's `offer`. Offers that come together share a log entry. */
-export const makeOffer = Effect.fnUntraced(function* (operationsOf: OperationsOfOffer) {
+export const makeOffer = Effect.fnUntraced(function* (
+  operationsOf: OperationsOfOffer,
+  hasLapsed: HasLapsed
+) {
   const database = yield* Database
   const { barrier, documents, getAll } = database
   const commit = yield* GroupCommit.make
@@ -278,6 +280,18 @@ export const makeOffer = Effect.fnUntraced(function* (operationsOf: OperationsOf
       const filter = { _id: stored._id, isWithdrawn: true }
       yield* documents.execute({ _tag: "DeleteDocuments", collection, filter })
     }
+    if (
+      stored &&
+      hasLapsed(stored) &&
+      isRetryOf(offer, stored, bodyOf(yield* Effect.context<never>()))
+    ) {
+      const filter = { _id: stored._id, state: "failed", at: stored.at }
+      const removal: SingleOperation = { _tag: "DeleteDocuments", collection, filter }
+      return void (yield* documents.execute({
+        _tag: "Batch",
+        operations: [removal, ...operations]
+      }))
+    }
     // A refusal would make the whole group go again, one by one.
     if (offer.deduplicate === "untilExecuted" || stored !== undefined)
       return void (yield* documents.execute({ _tag: "Batch", operations }))
@@ -285,7 +299,7 @@ export const makeOffer = Effect.fnUntraced(function* (operationsOf: OperationsOf
   })
   const checkId = (offer: Offer) =>
     Effect.flatMap(getLocal<Job>(database, collection, hashOf(offer.name, offer.id)), (found) =>
-      checkUsedId(offer, found?.document, /* isInTransaction */ false)
+      checkUsedId(offer, found?.document, hasLapsed, /* isInTransaction */ false)
     )
   return (offer: Offer) =>
     guardWrite(() => add(offer)).pipe(

@@ -51,7 +51,7 @@ export interface OfferOptions {
   readonly id?: string | undefined
   /**
    * What to do if the queue has a job with this `id`: `keep` that, or `replace` it, which needs a mutation. Without
-   * this option, the offer is a defect if that job has another value or, in a transaction, has already started.
+   * this option, the offer is a defect if that job has another value, has failed or, in a transaction, has started.
    */
   readonly ifExists?: "keep" | "replace" | undefined
   /**

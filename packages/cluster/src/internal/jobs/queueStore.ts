@@ -25,6 +25,7 @@ import type { JobRetention } from "./retention.ts"
 import * as Scheduler from "./scheduler.ts"
 import { hashOfQueue } from "./stored.ts"
 import { watchSigners } from "./takeover.ts"
+import { makeHasLapsed } from "./usedIds.ts"
 
 type Store = PersistedQueue.PersistedQueueStore["Service"]
 
@@ -36,13 +37,14 @@ const mapToQueueError = <A, E extends Error, R>(effect: Effect.Effect<A, E, R>) 
 
 interface Options {
   readonly leaseMs: number
+  readonly keepMs: number
   readonly checkQuota: CheckQuota
   readonly jobRetention: JobRetention
   readonly trials: Trials
 }
 
 export const make = Effect.fnUntraced(function* (options: Options) {
-  const { checkQuota, jobRetention, leaseMs, trials } = options
+  const { checkQuota, jobRetention, keepMs, leaseMs, trials } = options
   const { host } = yield* Database
   let position = 0
   const nextPosition = () => (position = Position.next(position, host!.current().index))
@@ -69,7 +71,8 @@ export const make = Effect.fnUntraced(function* (options: Options) {
         )
       : Effect.void
 
-  const offer = yield* makeOffer(operationsOfOffer)
+  const hasLapsed = makeHasLapsed(keepMs, () => host!.current().time)
+  const offer = yield* makeOffer(operationsOfOffer, hasLapsed)
   const store = PersistedQueue.PersistedQueueStore.of({
     offer: (job) => mapToQueueError(offer(job)),
     take: Effect.fnUntraced(function* (options) {
@@ -91,7 +94,13 @@ export const make = Effect.fnUntraced(function* (options: Options) {
         )
       )
   })
-  return { store, operationsOfOffer, controller, names: names as ReadonlyMap<string, string> }
+  return {
+    store,
+    hasLapsed,
+    operationsOfOffer,
+    controller,
+    names: names as ReadonlyMap<string, string>
+  }
 })
 
 /** The factory, whose queues carry a value as a call does (FN30), and its store. A program that takes from the store itself gets JSON without marks. */

@@ -12,6 +12,7 @@ import * as PersistedQueue from "effect/persistence/PersistedQueue"
 import { WorkflowEngine } from "effect/workflow/WorkflowEngine"
 import type * as Schema from "effect/Schema"
 import type { OperationsOfOffer } from "./offers.ts"
+import type { HasLapsed } from "./usedIds.ts"
 
 type Services =
   | Sharding
@@ -26,6 +27,7 @@ export interface Runner {
   /** All that the runner was built with. */
   readonly context: Context.Context<Services | Database | SecureRandom>
   readonly operationsOfOffer: OperationsOfOffer
+  readonly hasLapsed: HasLapsed
   readonly queueSchemas: Map<string, Schema.Top>
   readonly stopped: Latch.Latch
 }
@@ -67,7 +69,7 @@ export const runnerOfMutation = Effect.withFiber(({ context }) =>
 )
 
 export const exposeToHandlers = Effect.fnUntraced(function* (
-  forOffers: Pick<Runner, "operationsOfOffer" | "queueSchemas">
+  forOffers: Pick<Runner, "hasLapsed" | "operationsOfOffer" | "queueSchemas">
 ) {
   const database = yield* Database
   const context = withoutSpan(yield* Effect.context<Services | Database | SecureRandom>())

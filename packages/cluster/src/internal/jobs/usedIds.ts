@@ -4,7 +4,7 @@ import * as Effect from "effect/Effect"
 import type { Job } from "../storage/collections.ts"
 import { entityOfInstance } from "../storage/currentWork.ts"
 import { jobPrefix } from "../storage/effectInternals.ts"
-import { bodyOf } from "../workflows/replay.ts"
+import { bodyOf, type Replay } from "../workflows/replay.ts"
 import type { Offer } from "./offers.ts"
 import { digestOf, itemOf } from "./stored.ts"
 
@@ -22,24 +22,50 @@ const hasStarted = ({ claim, state }: Job) => {
   return claim === undefined ? undefined : "is running"
 }
 
+/** A replay repeats the offers of its body, perhaps with the schema of a later release. */
+const isReplayed = ({ run }: Job, replay: Replay | undefined) =>
+  replay !== undefined && (run === undefined || run === entityOfInstance(replay.instance))
+
+/** Whether a failed job has outlasted `keepFinished`, and so no longer stands for later offers of its id. */
+export type HasLapsed = (job: Job) => boolean
+
+/** A job that holds the later jobs of its key leaves only by an operator's decision (WF27). */
+export const makeHasLapsed =
+  (keepMs: number, logTimeMs: () => number): HasLapsed =>
+  ({ at, key, state }) =>
+    state === "failed" && key === undefined && at.getTime() + keepMs <= logTimeMs()
+
+/** Whether `offer` takes the place of the job `stored`. It has the same value, so no failed work is lost (WF117). */
+export const isRetryOf = (offer: Offer, stored: Job, replay: Replay | undefined) =>
+  !offer.name.startsWith(jobPrefix) && !isReplayed(stored, replay) && !hasOtherValue(stored, offer)
+
 /** Dies unless the job `stored` does what `offer` asks for, or the offer says to keep that job. */
-export const checkUsedId = (offer: Offer, stored: Job | undefined, isInTransaction: boolean) =>
+export const checkUsedId = (
+  offer: Offer,
+  stored: Job | undefined,
+  hasLapsed: HasLapsed,
+  isInTransaction: boolean
+) =>
   Effect.withFiber(({ context }): Effect.Effect<void> => {
     const { deduplicate, id, ifExists, isOfQueue, name } = offer
-    // The value of a `DurableQueue` job has the trace of the replay that offers it.
-    if (stored === undefined || ifExists || deduplicate || name.startsWith(jobPrefix))
-      return Effect.void
     const replay = isInTransaction ? undefined : bodyOf(context)
-    // A replay repeats the offers of its body, perhaps with the schema of a later release.
-    if (replay && (stored.run === undefined || stored.run === entityOfInstance(replay.instance)))
+    // The value of a `DurableQueue` job has the trace of the replay that offers it.
+    if (stored === undefined || name.startsWith(jobPrefix) || isReplayed(stored, replay))
       return Effect.void
+    const refuse = (conflict: string, fix: string) => {
+      const mistake = `the job ${JSON.stringify(id)} of the queue ${name} ${conflict}, so this offer would have no effect; ${fix}. All users share the ids of a queue`
+      return replay?.refuse(mistake) ?? Effect.die(new Error(mistake))
+    }
+    if (hasLapsed(stored)) return refuse("has failed, and keeps its id", "retry or delete that job")
+    if (ifExists || deduplicate) return Effect.void
+    // A body cannot tell whether it has made this offer before the job failed.
+    const mustBeWaiting = isInTransaction || (stored.state === "failed" && replay === undefined)
     const conflict = hasOtherValue(stored, offer)
       ? "exists with another value"
-      : isInTransaction && isOfQueue && hasStarted(stored)
+      : mustBeWaiting && isOfQueue && hasStarted(stored)
     if (!conflict) return Effect.void
     const option = isOfQueue
       ? `ifExists: "keep" to run one job for this id, or, in a mutation, ifExists: "replace" to run the new one`
       : `deduplicate: "untilRemoved" to run one job for this id`
-    const mistake = `the job ${JSON.stringify(id)} of the queue ${name} ${conflict}, so this offer would have no effect; give the offer ${option}. All users share the ids of a queue`
-    return replay?.refuse(mistake) ?? Effect.die(new Error(mistake))
+    return refuse(conflict, `give the offer ${option}`)
   })

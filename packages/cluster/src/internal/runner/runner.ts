@@ -89,7 +89,7 @@ export const makeParts = Effect.fnUntraced(function* ({
     jobRetention: yield* JobRetention.make(retention)
   }
   const messages = yield* Messages.make(shared)
-  const queues = yield* Queues.make({ ...shared, leaseMs })
+  const queues = yield* Queues.make({ ...shared, keepMs, leaseMs })
   const cron = yield* Cron.make(ownership, shared.cronFailures)
   return { ...shared, runnerStorage, messages, storage: messages.storage, queues, cron }
 })
@@ -155,5 +155,6 @@ export const make = Effect.fnUntraced(function* (settings: Settings) {
       })
     ])
   )
-  return { layer, operationsOfOffer: queues.operationsOfOffer, queueSchemas: parts.queueSchemas }
+  const { hasLapsed, operationsOfOffer } = queues
+  return { layer, hasLapsed, operationsOfOffer, queueSchemas: parts.queueSchemas }
 })
