@@ -93,6 +93,22 @@ for (const [what, mistake, cause] of [
     })
   )
 
+simulated("[WF120] a compensation may use the Client, write, and send any message", () =>
+  Effect.gen(function* () {
+    const { ids, run } = yield* start(inCompensation(Effect.all([askNode, open, write("refund")])))
+    for (const id of ids) assert.equal((yield* run(describeRun(id))).state, "failed")
+    assert.includeMembers([...(yield* run(written))], ["opened", "refund"])
+  })
+)
+
+simulated("[WF68] [WF120] a compensation does not write while an earlier one waits", () =>
+  Effect.gen(function* () {
+    const last = Flow.withCompensation(Effect.void, () => write("refund"))
+    const { run } = yield* start(Effect.andThen(last, inCompensation(paid)))
+    assert.deepEqual(yield* run(written), [])
+  })
+)
+
 simulated("[WF83] a replay repeats an offer, and a run is held whose id another run has used", () =>
   Effect.gen(function* () {
     let count = 0

@@ -1,5 +1,5 @@
 // @module-tag long
-import { Database, db } from "@distri/core"
+import { Database, db, Topic } from "@distri/core"
 import { assert } from "@effect/vitest"
 import { Effect, Latch, Schema } from "effect"
 import { simulated } from "../../harness/simulated.ts"
@@ -113,6 +113,21 @@ simulated("[WF83] in a mutation, only a job that has yet to start stands for an 
     )
     yield* Effect.flip(offerTwice("a"))
     assert.match(log(), /"twice" .* is running/)
+  })
+)
+
+simulated("[WF83] a consumer's first offer with an id fails without ifExists", () =>
+  Effect.gen(function* () {
+    class Logins extends Topic.make("logins", Schema.String) {}
+    const sent: Array<string> = []
+    const consumer = Logins.consume("mail", (id) =>
+      Effect.asVoid(Mails.offer(id, id === "ann" ? { id, ifExists: "keep" } : { id }))
+    )
+    const { log, mutate } = yield* start((id) => Effect.sync(() => sent.push(id)), consumer)
+    for (const user of ["ann", "ann", "bob"])
+      yield* Effect.andThen(mutate(Logins.publish(user)), Effect.sleep("1 second"))
+    assert.deepEqual(sent, ["ann"])
+    assert.match(log(), /the consumer logins\/mail offers a job .* ifExists: "keep"/)
   })
 )
 

@@ -46,6 +46,8 @@ export interface Place {
   readonly name: string
   /** No caller waits for it: a job, a run, a consumer, a hook. */
   readonly isBackground: boolean
+  /** It handles events in order, so one that keeps failing holds up all later ones. */
+  readonly isConsumer?: boolean
 }
 
 export const CurrentPlace = Context.Reference<Place | undefined>("@distri/core/Place", {

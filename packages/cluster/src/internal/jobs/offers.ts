@@ -37,7 +37,7 @@ import { addDebounced } from "./debounce.ts"
 import type { OfferOptions } from "./options.ts"
 import * as Policy from "./policy.ts"
 import { laneFieldsOf } from "./upkeep.ts"
-import { checkUsedId, type HasLapsed, isRetryOf } from "./usedIds.ts"
+import { checkIntent, checkUsedId, type HasLapsed, isRetryOf } from "./usedIds.ts"
 import { writeAll } from "../storage/inMutation.ts"
 import { defaultPriority } from "./pure/Lanes.ts"
 import {
@@ -99,6 +99,7 @@ export const offerAnywhere = Effect.fnUntraced(function* (
     isOfQueue: hasConsume,
     laneFields
   }
+  if (givenId !== undefined) yield* checkIntent(offer, context)
   if (write === undefined)
     yield* addAtOnce(Context.get(runner.services, PersistedQueueStore), offer)
   else yield* addTo(write, runner, offer)

@@ -1,5 +1,7 @@
 /** Decides what an offer means whose id a stored job has: a repeat, or a mistake that must not pass in silence (WF83). */
+import { CurrentPlace } from "@distri/core/rpc/Actor"
 import * as JsonMarks from "@distri/core/rpc/codec/jsonMarks"
+import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import type { Job } from "../storage/collections.ts"
 import { entityOfInstance } from "../storage/currentWork.ts"
@@ -20,6 +22,21 @@ const hasOtherValue = (stored: Job, { element, id }: Offer) => {
 const hasStarted = ({ claim, state }: Job) => {
   if (state === "completed" || state === "failed") return `has ${state}`
   return claim === undefined ? undefined : "is running"
+}
+
+const fixOf = ({ isOfQueue }: Offer) =>
+  isOfQueue
+    ? `give the offer ifExists: "keep" to run one job for this id, or, in a mutation, ifExists: "replace" to run the new one`
+    : `give the offer deduplicate: "untilRemoved" to run one job for this id`
+
+/** A used id would stop a consumer at that event, perhaps long after its tests have passed. So it says at once what it means. */
+export const checkIntent = (offer: Offer, context: Context.Context<never>): Effect.Effect<void> => {
+  const { debounce, deduplicate, ifExists, isCustomId, name } = offer
+  if (!isCustomId || ifExists || deduplicate || debounce) return Effect.void
+  const place = Context.get(context, CurrentPlace)
+  if (place?.isConsumer !== true) return Effect.void
+  const mistake = `${place.name} offers a job of the queue ${name} with an id, and would stop at an event that uses an id again; ${fixOf(offer)}`
+  return Effect.die(new Error(mistake))
 }
 
 /** A replay repeats the offers of its body, perhaps with the schema of a later release. */
@@ -64,8 +81,5 @@ export const checkUsedId = (
       ? "exists with another value"
       : mustBeWaiting && isOfQueue && hasStarted(stored)
     if (!conflict) return Effect.void
-    const option = isOfQueue
-      ? `ifExists: "keep" to run one job for this id, or, in a mutation, ifExists: "replace" to run the new one`
-      : `deduplicate: "untilRemoved" to run one job for this id`
-    return refuse(conflict, `give the offer ${option}`)
+    return refuse(conflict, fixOf(offer))
   })

@@ -63,12 +63,18 @@ export const asPartOfRun = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Eff
 export const bodyOf = (context: Context.Context<never>): Replay | undefined =>
   Context.get(context, IsInActivity) ? undefined : Context.getOrUndefined(context, CurrentReplay)
 
-/** Refuses `what` in a body, since each replay would repeat it (WF120). */
+/**
+ * Refuses `what` in a body, since each replay would repeat it (WF120). A compensation does it at least once, in its
+ * turn (WF68): a refusal would come only once a run has failed, and would leave its steps in effect.
+ */
 export const refuseRepeat = (what: string, fix: string): Effect.Effect<void> =>
-  Effect.withFiber(
-    ({ context }) =>
-      bodyOf(context)?.refuse(`each replay of its body would ${what} again; ${fix}`) ?? Effect.void
-  )
+  Effect.withFiber(({ context }) => {
+    const replay = bodyOf(context)
+    if (replay === undefined) return Effect.void
+    if (!isClosed(replay.instance.scope))
+      return replay.refuse(`each replay of its body would ${what} again; ${fix}`)
+    return replay.areCompensationsPaused ? Effect.interrupt : Effect.void
+  })
 
 /** After a refusal that may pass, such as that of a database without a leader. */
 export const retryMs = 200

@@ -8,7 +8,7 @@ import * as Result from "effect/Result"
 import * as Tree from "@distri/store/tree/Tree"
 import { Halt } from "../../Halt.ts"
 import type { ReplicatedLog } from "../../log/ReplicatedLog.ts"
-import { inBackground } from "../../rpc/Actor.ts"
+import { CurrentPlace, withoutActor } from "../../rpc/Actor.ts"
 import { jsonText } from "../../rpc/codec/jsonText.ts"
 import * as Tracing from "../../rpc/Tracing.ts"
 import { queriesFor, type Services } from "../node/serve.ts"
@@ -42,7 +42,7 @@ const make = Effect.fnUntraced(function* (node: string, offered: Services) {
     const own = Tracing.withoutSpan(yield* Effect.context<never>())
     const name = `the consumer ${definition.topic}/${definition.name}`
     const context = Context.merge(
-      inBackground(own, name),
+      Context.add(withoutActor(own), CurrentPlace, { name, isBackground: true, isConsumer: true }),
       yield* queriesFor(name, offered, Context.merge(host.context, own))
     )
     yield* Consumer.start({ ...definition, host, context, hasConsumer }, wake, guard)
