@@ -85,6 +85,7 @@ const loadTlsAndCloudKeys = (pathOrContents: string, sourceForErrors: string) =>
  *   libpq's variables, such as `PGPASSWORD` and `PGSSLMODE`, supply what the URL leaves out.
  * - `DISTRI_RESTORE`: the backup that a new cloud starts from. Default: none.
  * - `DISTRI_ABANDON`: lets a node start that is behind its own backup. The refusal prints the value.
+ * - `DISTRI_CONFIRM_EXPIRY`: lets a node start whose new `expires` would delete documents. The refusal prints the value.
  * - `DISTRI_VOTER`: `false` for a compute-only node. With `DISTRI_SELF`, it need not be in the list.
  * - `DISTRI_STORAGE`: where files and scheduled backups go: a folder, or `s3://BUCKET/PREFIX`. Default: none.
  *

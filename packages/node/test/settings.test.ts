@@ -242,6 +242,16 @@ it.effect("[DA14] only a test runs without a real secret", () =>
   })
 )
 
+const withConfirmation = (DISTRI_CONFIRM_EXPIRY: string) =>
+  on({ DISTRI_CONFIRM_EXPIRY })(Settings.readForNode)
+
+it.effect("[DB87] DISTRI_CONFIRM_EXPIRY is the option confirmExpiry", () =>
+  Effect.gen(function* () {
+    assert.equal((yield* withConfirmation(" notes:until ")).confirmExpiry, "notes:until")
+    assert.notProperty(yield* withConfirmation(""), "confirmExpiry")
+  })
+)
+
 const withVoter = (DISTRI_VOTER: string) =>
   on({ DISTRI_VOTER, DISTRI_NODES: "a:7400", DISTRI_SELF: "b:7400" })(Settings.readForNode)
 

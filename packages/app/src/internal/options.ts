@@ -62,7 +62,8 @@ const notOfNode = {
   name: "set DISTRI_NAME",
   data: "set DISTRI_DATA",
   restore: "set DISTRI_RESTORE",
-  abandon: "set DISTRI_ABANDON"
+  abandon: "set DISTRI_ABANDON",
+  confirmExpiry: "set DISTRI_CONFIRM_EXPIRY"
 }
 
 const notOfGateway = {

@@ -52,6 +52,24 @@ test(
 )
 
 test(
+  "[DB87] a rollback confirms its expiry without a running node",
+  function* (cloud) {
+    const { add, count, stored } = toolsFor(cloud)
+    const collections = [notes({ expires: "until" })]
+    const rollBack = (confirmExpiry: string) =>
+      cloud.start(7401, { ...onDisk, collections, confirmExpiry })
+    yield* add({ code: "a", until: date(8e12) })
+    yield* cloud.nodes[0]!.stop
+    yield* (yield* cloud.start(7401, { ...onDisk, collections: [notes()] })).stop
+    const refusal = yield* Effect.flip(Effect.sandbox(rollBack("notes:other")))
+    assert.include(Cause.pretty(refusal), "DISTRI_CONFIRM_EXPIRY=notes:other,notes:until ")
+    yield* rollBack("notes:other, notes:until")
+    assert.deepEqual([(yield* stored).expires, yield* count], ["until", 1])
+  },
+  { ...onDisk, collections: [notes({ expires: "until" })] }
+)
+
+test(
   "[DB87] a restriction that no release has declared is neither kept nor dropped in silence",
   function* (cloud) {
     const { create, start, stored } = toolsFor(cloud)

@@ -59,6 +59,8 @@ export interface Settings {
   readonly restore?: string
   /** The later writes in the storage that the cloud gives up. Absent if `DISTRI_ABANDON` is unset or empty. */
   readonly abandon?: string
+  /** The new expiries that may delete stored documents. Absent if `DISTRI_CONFIRM_EXPIRY` is unset or empty. */
+  readonly confirmExpiry?: string
   /** False for a compute-only node. Absent if `DISTRI_VOTER` is unset or empty. */
   readonly voter?: boolean
   /** Absent if `DISTRI_STORAGE` is unset or empty. */
@@ -79,6 +81,7 @@ export const readForNode: Effect.Effect<Settings, SettingRefused> = Effect.gen(f
   yield* warnOfMisspelt("DISTRI_ABANDON", "DISTRI_DATA", "DISTRI_NAME", "DISTRI_SELF")
   const { DISTRI_ABANDON, DISTRI_NAME, DISTRI_RESTORE, DISTRI_SELF, DISTRI_UNDER_DEV } =
     yield* Environment
+  const confirmExpiry = (yield* Environment)["DISTRI_CONFIRM_EXPIRY"]?.trim()
   yield* refuseMisspelt
   yield* warnOfQuotedSecrets
   const data = yield* readData
@@ -101,6 +104,7 @@ export const readForNode: Effect.Effect<Settings, SettingRefused> = Effect.gen(f
     ...(yield* readVoter),
     ...(yield* DISTRI_UNDER_DEV ? readStorageUnderDev(data) : readStorage(data)),
     ...(DISTRI_ABANDON?.trim() ? { abandon: DISTRI_ABANDON.trim() } : {}),
+    ...(confirmExpiry ? { confirmExpiry } : {}),
     ...(DISTRI_RESTORE ? { restore: DISTRI_RESTORE.trim() } : {})
   }
 })

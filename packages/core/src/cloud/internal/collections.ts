@@ -30,7 +30,8 @@ const buildTimeout = "30 seconds"
 export const createCollections = Effect.fnUntraced(function* (
   name: string,
   declared: ReadonlyArray<Collection.Any>,
-  hasCaughtUp: boolean
+  hasCaughtUp: boolean,
+  confirmExpiry: string = ""
 ) {
   // Start creating the deny list before clients can use up the limit on collections. Only a transport that
   // authenticates (`isProven`) gives clients names that could be denied.
@@ -39,10 +40,12 @@ export const createCollections = Effect.fnUntraced(function* (
   const all = [declared, ...NodePart.provided().map((part) => part.collections)].flat()
   if (all.length === 0) return
   const host = yield* Host.make(name)
+  const confirmed = confirmExpiry.split(",").map((each) => each.trim())
+  const node: Release.Node = { host, confirmed, deferred: new Set() }
   const isInForce = Latch.makeUnsafe()
   const { guard } = yield* Halt
   const work = yield* Effect.forkScoped(
-    guard(maintain(host, [...new Set(all)], hasCaughtUp, isInForce))
+    guard(maintain(node, [...new Set(all)], hasCaughtUp, isInForce))
   )
   // A move refuses new collections and indexes.
   if (!hasCaughtUp || WriteHold.isHeld(host)) return
@@ -62,12 +65,12 @@ export const createCollections = Effect.fnUntraced(function* (
 
 /** An unchanged release neither reads a document nor writes. */
 const maintain = Effect.fnUntraced(function* (
-  host: Host.Host,
+  node: Release.Node,
   definitions: ReadonlyArray<Collection.Any>,
   hasCaughtUp: boolean,
   isInForce: Latch.Latch
 ) {
-  const node: Release.Node = { host, deferred: new Set() }
+  const { host } = node
   // Throws for an invalid definition.
   for (const definition of definitions) Collection.over(host.documents, definition)
   const retirement = yield* Retirement.make(node, definitions)

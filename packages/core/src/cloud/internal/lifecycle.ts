@@ -45,6 +45,7 @@ import * as TriggerRecords from "./triggers/records.ts"
 /** The fields of `CloudNodeOptions` that the lifecycle reads. */
 interface Options extends ComputeOnly.Options {
   readonly capacity?: number
+  readonly confirmExpiry?: string | undefined
   readonly data?: string | undefined
   readonly drainTimeout?: Duration.Input
   readonly leaveOnStop?: boolean | undefined
@@ -145,7 +146,7 @@ const prepare = (
     }
     yield* awaitDenyList
     if (host) yield* TriggerRecords.maintain(node, host, options.voter === false)
-    yield* createCollections(node, options.collections ?? [], hasCaughtUp)
+    yield* createCollections(node, options.collections ?? [], hasCaughtUp, options.confirmExpiry)
   })
 
 /** Supplies the stats services and the metrics. Returns the watch for stalls, which a start would only trip. */

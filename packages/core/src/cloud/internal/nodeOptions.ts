@@ -15,6 +15,7 @@ export const findInNodeOptions = Options.issueFinder<CloudNodeOptions>(
     data: true,
     restore: true,
     abandon: Options.text,
+    confirmExpiry: Options.text,
     engine: true,
     log: {
       retainedMaxBytes: Options.positive,

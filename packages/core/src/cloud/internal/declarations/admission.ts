@@ -7,7 +7,6 @@ import { parsePath } from "@distri/store/filter/Path"
 import type { Query } from "@distri/store/query/Query"
 import * as Base from "@distri/store/state/Base"
 import * as IndexKeys from "@distri/store/state/IndexKeys"
-import type { State } from "@distri/store/state/State"
 import { expiryOf } from "@distri/store/state/toStored"
 import * as Tree from "@distri/store/tree/Tree"
 import { equals } from "@distri/store/value/Compare"
@@ -47,15 +46,20 @@ export const duplicates = (collection: string, index: string, id: string) =>
   new Refused({
     collection,
     problem: `has duplicates in the new unique index "${index}", such as "${id}"`,
-    fix: `Change or delete them ${onPrevious}, and deploy again`
+    fix: `Change or delete them ${onPrevious}, and deploy again. If no release runs, first start this one without that index`
   })
 
 const isNewUniqueIn = (indexes: ReadonlyArray<Index>) => (index: Index) =>
   index.unique && !indexes.some(({ keys, unique }) => unique && equals(keys, index.keys))
 
 /** Fails with `Refused`. Reads the documents only if the schema or the expiry is new. */
-export const check = Effect.fnUntraced(function* (host: Host, state: State, definition: Any) {
+export const check = Effect.fnUntraced(function* (
+  host: Host,
+  definition: Any,
+  confirmed: ReadonlyArray<string>
+) {
   const { collection } = definition
+  const state = host.current()
   const stored = storedIn(state, definition)
   if (stored === undefined) return
   const [{ own, stored: base }, retired] = [
@@ -84,7 +88,9 @@ export const check = Effect.fnUntraced(function* (host: Host, state: State, defi
       `--drop ${extra.name}`
     )
 
-  const expires = own.expires === stored.expires ? undefined : own.expires
+  const confirmation = `${collection}:${own.expires}`
+  const isConfirmed = own.expires === stored.expires || confirmed.includes(confirmation)
+  const expires = isConfirmed ? undefined : own.expires
   // The store cannot find the duplicates that only an upgrade or a default shows.
   const unique = uniqueOnSupplied(definition).filter(isNewUniqueIn(stored.indexes))
   const { schema } = identify(definition)
@@ -114,7 +120,7 @@ export const check = Effect.fnUntraced(function* (host: Host, state: State, defi
     return yield* new Refused({
       collection,
       problem: `has documents that the new expiry by "${expires}" would delete (${dated})`,
-      fix: `To confirm that, run "${command} --expires ${expires}" ${onPrevious}, and deploy again`
+      fix: `To confirm that, start with DISTRI_CONFIRM_EXPIRY=${[...confirmed.filter(Boolean), confirmation].join()} (the option confirmExpiry). Or run "${command} --expires ${expires}" ${onPrevious}, and deploy again`
     })
 })
 

@@ -25,6 +25,8 @@ import { throughOutages } from "./throughOutages.ts"
 
 export interface Node {
   readonly host: Host
+  /** The parts of the option `confirmExpiry`. */
+  readonly confirmed: ReadonlyArray<string>
   /** The collections whose new unique indexes wait for their migration. Meanwhile `db` enforces them (DB70). */
   readonly deferred: Set<Any>
 }
@@ -143,7 +145,7 @@ export const admit = Effect.fnUntraced(function* (node: Node, definitions: Reado
       concurrency: "unbounded",
       discard: true
     })
-  yield* forAll((each) => check(host, host.current(), each))
+  yield* forAll((each) => check(host, each, node.confirmed))
   yield* Effect.mapError(throughOutages(Records.createRecords(host)), refusalOf(definitions[0]!))
   yield* forAll(
     Effect.fnUntraced(function* (each) {
