@@ -160,7 +160,7 @@ const compare = Effect.fnUntraced(function* (
       ...Preview.hint(source.name, remove, "delete, since the backup lacks them")
     )
   }
-  if (drop) hints.push("--drop empties each collection first, and restores its indexes and limits")
+  if (drop) hints.push("--drop empties each collection first, and keeps its indexes and limits")
   return { hints, rows }
 })
 

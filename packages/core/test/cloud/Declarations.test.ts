@@ -2,7 +2,7 @@
 import { date } from "@distri/store/value/Compare"
 import { assert } from "@effect/vitest"
 import { Cause, DateTime, Effect, Exit, Schema } from "effect"
-import { Collection } from "../../src/index.ts"
+import { Backup, Collection, TakeBackup } from "../../src/index.ts"
 import { doc } from "../database/releases.ts"
 import { type Cloud, onDisk, test } from "../functions/mutations.ts"
 
@@ -98,6 +98,20 @@ test(
     assert.equal(yield* start(notes(unique)), "ready")
   },
   { ...onDisk, collections: [notes(unique)] }
+)
+
+test(
+  "[BK5] [DB21] a restore with drop keeps the definition of the running release",
+  function* (cloud) {
+    const { add, count, start, stored } = toolsFor(cloud)
+    yield* add({ code: "a", until: date(8e12) })
+    const { collections } = yield* Backup.read(cloud.client.stream(TakeBackup, {}))
+    assert.equal(yield* start(notes(unique)), "ready")
+    yield* add({ code: "b" })
+    yield* Backup.restore(cloud.client.documents, collections, { drop: true })
+    assert.deepEqual([yield* stored, yield* count], [unique, 1])
+  },
+  { ...onDisk, collections: [notes({ expires: "until" })] }
 )
 
 const withDefault = (name: string, value: Effect.Effect<Date>) =>

@@ -245,7 +245,7 @@ export const openFolder = Effect.fnUntraced(function* (directory: string) {
 
 /** @category models @since 0.1.0 */
 export interface RestoreOptions extends LoadOptions {
-  /** Deletes each collection first, so that it ends up exactly as in the backup. Default false. */
+  /** Empties each collection first, so that it ends up with only the documents of the backup. Default false. */
   readonly drop?: boolean | undefined
 }
 
@@ -256,7 +256,7 @@ const checkRestoreOptions = Options.checker<RestoreOptions>("Backup.restore", {
 
 /**
  * Writes collections of a backup into a running cloud. A missing collection is created with the definition in
- * the backup; an existing one keeps its own. To restore under another name, pass `{ ...collection, name }`.
+ * the backup; an existing one keeps its own, also with `drop`. To restore under another name, pass `{ ...collection, name }`.
  *
  * With `onConflict: "fail"` and without `drop`, nothing is written if any of the collections has a document.
  * It suspends the bound (`keep`) of each collection that it writes.
@@ -379,21 +379,26 @@ const requireFiles = Effect.fnUntraced(function* <E>(
     )
 })
 
-/** Returns false if the collection exists and stays. Dropping and creating are one atomic write. */
+/**
+ * Returns false if the collection exists and stays. Dropping and creating are one atomic write, which keeps the stored
+ * definition, because the running release relies on it (DB21).
+ */
 const createCollection = <E>(
-  { execute }: Documents<E>,
+  { describe, execute }: Documents<E>,
   collection: string,
   definition: Definition,
   drop: boolean
 ) => {
-  const creation = { _tag: "CreateCollection", collection, ...definition } as const
-  const dropAndCreate = [{ _tag: "DeleteCollection", collection }, creation] as const
-  return execute(creation).pipe(
+  const creation = (of: Definition) => ({ _tag: "CreateCollection", collection, ...of }) as const
+  const recreate = (stored: Definition) =>
+    execute({
+      _tag: "Batch",
+      operations: [{ _tag: "DeleteCollection", collection }, creation(stored)]
+    })
+  return execute(creation(definition)).pipe(
     Effect.as(true),
     Effect.catchIf(Schema.is(CollectionExists), () =>
-      drop
-        ? Effect.as(execute({ _tag: "Batch", operations: dropAndCreate }), true)
-        : Effect.succeed(false)
+      drop ? Effect.as(Effect.flatMap(describe(collection), recreate), true) : Effect.succeed(false)
     )
   )
 }
