@@ -114,6 +114,20 @@ test(
   { ...onDisk, collections: [notes({ expires: "until" })] }
 )
 
+test(
+  "[DB21] a release that is refused for duplicates leaves an operator's index on the same keys",
+  function* (cloud) {
+    const { add, alter, start, stored } = toolsFor(cloud)
+    const indexes = [{ name: "own", keys: ["code"], unique: false }]
+    yield* alter({ indexes })
+    for (const _id of ["a", "b"]) yield* add({ _id, code: "a" })
+    for (const _ of [1, 2]) assert.include(yield* start(notes(unique)), "has duplicates")
+    assert.equal(yield* start(notes()), "ready")
+    assert.deepEqual(yield* stored, { indexes })
+  },
+  { ...onDisk, collections: [notes()] }
+)
+
 const withDefault = (name: string, value: Effect.Effect<Date>) =>
   notes({ document: doc({ [name]: Schema.Date.pipe(Schema.withDecodingDefaultKey(value)) }) })
 

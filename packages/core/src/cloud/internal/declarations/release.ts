@@ -120,9 +120,26 @@ export const record = (host: Host, definition: Any, isAdmitted: boolean) =>
     const declared = Records.declarationOf(definition)
     const { indexes } = Records.declarationOf({ indexes: [...declared.indexes, ...inherited] })
     const earlier = releases.length === 0 && wanted ? unrecorded(wanted) : releases
-    const own = { ...declared, indexes, ...Records.identify(definition), isAdmitted }
+    const borrowed = isAdmitted ? [] : indexes.filter(isOperatorsIn(actual?.indexes ?? [], earlier))
+    const own = {
+      ...declared,
+      indexes,
+      ...Records.identify(definition),
+      isAdmitted,
+      ...(borrowed.length > 0 && { borrowed })
+    }
     return Records.withRelease(earlier, own)
   }).pipe(throughOutages)
+
+const isOperatorsIn =
+  (stored: ReadonlyArray<Declarations.Index>, releases: ReadonlyArray<Records.Release>) =>
+  (index: Declarations.Index) => {
+    const isSame = (each: Declarations.Index) => Declarations.hasSameColumns(each, index)
+    const declaring = releases.filter(({ indexes }) => indexes.some(isSame))
+    return declaring.length > 0
+      ? declaring.every((each) => Declarations.borrows(each, index))
+      : stored.some((each) => !each.unique && isSame(each))
+  }
 
 /** A node of Distri 0.6.0 may rely on what this release would remove. */
 const unrecorded = ({ own, stored }: ReturnType<typeof wantedBy>): Array<Records.Release> => {

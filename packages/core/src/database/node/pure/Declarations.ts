@@ -19,7 +19,12 @@ export type Declaration = {
   readonly expires?: string
   readonly documentsMax?: number
   readonly bytesMax?: number
+  /** An operator's plain indexes that a release would take over. They stay if it is never admitted. */
+  readonly borrowed?: ReadonlyArray<Index>
 }
+
+export const borrows = ({ borrowed = [] }: Declaration, index: Index): boolean =>
+  borrowed.some((each) => hasSameColumns(each, index))
 
 export interface Releases {
   readonly own: Declaration
@@ -83,7 +88,9 @@ const indexesOf = (stored: Declaration, { others, own, retired }: Releases) => {
       indexes.some((each) => hasSameColumns(each, index) && (each.unique || !mustBeUnique))
     const isReplaced =
       index.name.startsWith(prefix) || own.indexes.some(({ name }) => name === index.name)
-    return !others.some(declaresIt) && (retired.some(declaresIt) || (isAlone && isReplaced))
+    const ownsIt = (each: Declaration) =>
+      declaresIt(each) && (mustBeUnique || !borrows(each, index))
+    return !others.some(declaresIt) && (retired.some(ownsIt) || (isAlone && isReplaced))
   }
   // The store refuses two indexes with the same keys, so one serves both releases.
   const sameKeysIn = ({ indexes }: Declaration, { keys }: Index) =>
