@@ -168,9 +168,27 @@ test(
     const Strict = notes({ ...unique, expires: "until" })
     const { stop } = yield* cloud.start(7402, { collections: [Strict], voter: false })
     yield* Effect.andThen(stop, Effect.sleep("20 seconds"))
-    assert.deepEqual(yield* stored, { ...unique, expires: "until" })
+    assert.deepEqual(yield* stored, unique)
     yield* Effect.sleep("40 seconds")
     assert.deepEqual(yield* stored, { indexes: [] })
+  },
+  { collections: [notes()] }
+)
+
+test(
+  "[DB21] the expiry of a later release deletes nothing while its only node is away",
+  function* (cloud) {
+    const { add, count, stored } = toolsFor(cloud)
+    const canary = cloud.start(7402, { collections: [notes({ expires: "until" })], voter: false })
+    // The other node takes up to 10 s to notice.
+    yield* Effect.andThen((yield* canary).stop, Effect.sleep("15 seconds"))
+    yield* add({ code: "a", until: date(1) })
+    yield* Effect.sleep("10 seconds")
+    assert.equal(yield* count, 1)
+    yield* canary
+    assert.equal((yield* stored).expires, "until")
+    yield* Effect.sleep("60 seconds")
+    assert.deepEqual([(yield* stored).expires, yield* count], ["until", 0])
   },
   { collections: [notes()] }
 )

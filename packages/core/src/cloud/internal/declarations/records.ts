@@ -24,6 +24,8 @@ export type Release = Declaration & {
   readonly schema: string
   /** The stored documents matched it, and its restrictions have come into force. Its nodes can always restart. */
   readonly isAdmitted: boolean
+  /** Its nodes have stopped, but may return. Meanwhile its expiry deletes nothing. */
+  readonly isPaused?: boolean
 }
 
 /** Stands for the nodes of Distri 0.6.0, which neither record nor tell what they declare. */

@@ -9,6 +9,7 @@
  * Each step compares the stored definition with `Declarations.target`, so any node can continue after a crash.
  */
 import * as Effect from "effect/Effect"
+import * as Struct from "effect/Struct"
 import type { State } from "@distri/store/state/State"
 import type { Any } from "../../../database/collection/Collection.ts"
 import { storedDefinition } from "../../../database/collection/internal/createCollection.ts"
@@ -33,6 +34,8 @@ export interface Node {
 
 interface Change {
   readonly addsExpiry?: boolean
+  /** The expiry of a paused release that has returned. */
+  readonly resumes?: string
   /** Also builds the indexes that only make reads faster. */
   readonly addsLookups?: boolean
   /** The ids of the releases that have stopped. */
@@ -50,14 +53,19 @@ const plan = ({ deferred }: Node, state: State, definition: Any, change: Change)
     !stored.indexes.some((each) => each.unique && Declarations.hasSameColumns(each, index))
   const releases = Records.releasesIn(state, definition)
   const isRetired = ({ id }: Records.Release) => change.retired?.includes(id) === true
-  const next = Declarations.target(stored, {
-    own: { ...own, indexes: own.indexes.filter((index) => !isDeferred(index)) },
-    others: releases.filter(
-      (each) => !isRetired(each) && each.id !== Records.identify(definition).id
-    ),
-    retired: releases.filter(isRetired),
-    addsExpiry: change.addsExpiry === true
-  })
+  const others = releases.filter(
+    (each) => !isRetired(each) && each.id !== Records.identify(definition).id
+  )
+  const paused = others.filter((each) => each.isPaused && each.expires !== change.resumes)
+  const next = Declarations.target(
+    { ...(change.resumes && { expires: change.resumes }), ...stored },
+    {
+      own: { ...own, indexes: own.indexes.filter((index) => !isDeferred(index)) },
+      others: others.map((each) => (paused.includes(each) ? Struct.omit(each, ["expires"]) : each)),
+      retired: [...releases.filter(isRetired), ...paused.map((each) => ({ ...each, indexes: [] }))],
+      addsExpiry: change.addsExpiry === true
+    }
+  )
   const wanted = change.addsLookups ? next : Declarations.withoutNewLookups(stored, next)
   return Declarations.isSame(actual, wanted) ? undefined : wanted
 }
@@ -192,6 +200,35 @@ const refusalOf =
           detail: error.message
         })
   }
+
+const setPaused = (host: Host, definition: Any, id: string, isPaused: boolean) =>
+  Records.update(host, definition, (all) =>
+    all.map((each) => (each.id === id ? { ...each, isPaused } : each))
+  )
+
+/** Removes the expiry of a release that may return, unless another release declares it too. */
+export const pause = Effect.fnUntraced(function* (
+  node: Node,
+  definition: Any,
+  { expires, id }: Records.Release
+) {
+  const { host } = node
+  const isShared = Records.releasesIn(host.current(), definition).some(
+    (each) => each.id !== id && !each.isPaused && each.expires === expires
+  )
+  if (!expires || isShared || storedIn(host.current(), definition)?.expires !== expires) return
+  yield* setPaused(host, definition, id, true)
+  yield* host.latest
+  yield* apply(node, definition, {})
+  // Another node may have resumed it just before the removal.
+  yield* setPaused(host, definition, id, true)
+})
+
+/** Adds the expiry before the record changes, in case of a crash, and after, in case another node has removed it. */
+export const resume = (node: Node, definition: Any, { expires, id }: Records.Release) => {
+  const add = Effect.andThen(node.host.latest, apply(node, definition, { resumes: expires! }))
+  return Effect.all([add, setPaused(node.host, definition, id, false), add])
+}
 
 /** The record changes last, so that it still names what a crash has left over. */
 export const retire = Effect.fnUntraced(function* (

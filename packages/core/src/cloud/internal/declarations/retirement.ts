@@ -5,7 +5,13 @@ import type { Any } from "../../../database/collection/Collection.ts"
 import { isLogFault } from "../../../log/leaderTask.ts"
 import { ListDeclarations } from "../../DeclarationServices.ts"
 import * as RunningNodes from "../runningNodes.ts"
-import { identify, isAdmitted, releasesIn, unrecordedId } from "./records.ts"
+import {
+  identify,
+  isAdmitted,
+  type Release as Recorded,
+  releasesIn,
+  unrecordedId
+} from "./records.ts"
 import * as Release from "./release.ts"
 
 /** The only node of a later release may just be restarting. */
@@ -25,7 +31,9 @@ export const make = Effect.fnUntraced(function* (
   )
   const isInTransition = (definition: Any) =>
     !isAdmitted(host.current(), definition) ||
-    releasesIn(host.current(), definition).some(({ id }) => !ownIds.includes(id))
+    releasesIn(host.current(), definition).some(
+      ({ id, isPaused }) => isPaused || !ownIds.includes(id)
+    )
   /** By release: since when no node has declared it. */
   let absentSinceMs = new Map<string, number>()
 
@@ -53,7 +61,14 @@ export const make = Effect.fnUntraced(function* (
         if (waits) absentSinceMs.set(id, sinceMs)
         return !waits
       })
+      const follow = (release: Recorded) =>
+        absentSinceMs.has(release.id)
+          ? Release.pause(node, definition, release)
+          : release.isPaused && running.has(release.id)
+            ? Release.resume(node, definition, release)
+            : Effect.void
       yield* Release.retire(node, definition, retired).pipe(
+        Effect.andThen(Effect.forEach(releasesIn(state, definition), follow)),
         Effect.catchIf(
           (error) => !isLogFault(error),
           ({ message }) =>
