@@ -5,6 +5,7 @@ import { RpcGroup } from "effect/rpc"
 import { fileOf } from "../../../harness/albums.ts"
 import { clientAs, cloudKey, keyOf } from "../../../harness/callers.ts"
 import { address } from "../../../harness/cloud.ts"
+import * as NodePart from "../../src/cloud/NodePart.ts"
 import { ReadFile } from "../../src/functions/files/ReadFile.ts"
 import {
   asSystem,
@@ -233,4 +234,18 @@ test("[FI19] a node without users gives nobody the file of a user", function* ()
   const bytes = gateway.stream(ReadFile, { fileId: file.fileId, start: 0, end: file.size })
   const texts = yield* Effect.replicateEffect(Stream.mkString(Stream.decodeText(bytes)), 20)
   assert.deepEqual([...new Set(texts)], ["secret"])
+})
+
+test("[FI19] a node that denies by default, but has no users, serves the program's own files", function* () {
+  const app = { services: [], collections: [], hasUsers: true, handlers: Layer.empty }
+  const handlers = Layer.merge(ForGuests.toLayer(textOf), NodePart.layer("app", app))
+  const { context } = yield* startNode(RpcGroup.make(ForGuests), handlers, {
+    collections: [Scans],
+    database: "nodes"
+  }).pipe(Effect.provideService(StandIn, new MemoryBucket()))
+  const own = yield* Effect.provideContext(Files.put(fileOf("public")), context)
+  assert.equal(yield* Effect.provideContext(textOf(own), context), "public")
+  const gateway = yield* clientAs(keyOf("gateway"))
+  const bytes = gateway.stream(ReadFile, { fileId: own.fileId, start: 0, end: own.size })
+  assert.equal(yield* Stream.mkString(Stream.decodeText(bytes)), "public")
 })

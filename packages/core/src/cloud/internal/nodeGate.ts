@@ -47,6 +47,7 @@ export const make = (
   }
   return new Gate({
     hasUsers,
+    protectsFiles: ruled.size > 0 || users.length > 0,
     ruled,
     trusted: new Set(users.flatMap(({ trust }) => trust)),
     open: collections.flatMap(({ collection, needsNoRules }) => (needsNoRules ? [collection] : [])),

@@ -30,6 +30,8 @@ export interface Use {
 export interface Options {
   /** Whether the node has rules, a lookup, accounts or a service with a user. It then denies by default (AC10). */
   readonly hasUsers: boolean
+  /** Whether it has rules or a service with a user, and so protects all files (FI15). An `App` may have neither. */
+  readonly protectsFiles?: boolean
   /** The collections for which the node has rules. */
   readonly ruled: ReadonlySet<string>
   /** Those that the node lists as `open`. */

@@ -42,7 +42,7 @@ export const payloadCheck = (
   services: ReadonlyMap<string, Service.Any>
 ): PayloadCheck => {
   // If not, the node protects only the files that users have uploaded to other nodes.
-  const { hasUsers } = database.host!.gate.options
+  const { protectsFiles } = database.host!.gate.options
   // A check of the payload can still redirect, because the stream has not opened yet.
   const checkRead = Effect.fnUntraced(
     function* ({ fileId }: { readonly fileId: string }) {
@@ -52,11 +52,12 @@ export const payloadCheck = (
     Effect.catch(({ message }) => redirect(message))
   )
   return (service) => {
-    if (!hasUsers && service._tag === ReadFile._tag) return checkRead as never
+    if (!protectsFiles && service._tag === ReadFile._tag) return checkRead as never
     const { callers, kind, user } = Service.optionsOf(service)
     const isOwnCall = callers === "nodes" && user === undefined
     if (!services.has(service._tag) || kind === "mutation" || isOwnCall) return undefined
-    if (!hasUsers && ![service.payloadSchema, service.successSchema].some(hasFile)) return undefined
+    if (!protectsFiles && ![service.payloadSchema, service.successSchema].some(hasFile))
+      return undefined
     const place = { name: service._tag, isBackground: false }
     const check = Effect.fnUntraced(
       function* (fileId: string) {
@@ -64,7 +65,7 @@ export const payloadCheck = (
         const actor =
           user && ({ _tag: "Named", kind: user.key, user: caller, lookup: "due" } as const)
         const record = yield* recordOf(database, fileId)
-        if (record === undefined || (!hasUsers && !record.owner)) return
+        if (record === undefined || (!protectsFiles && !record.owner)) return
         if (!(yield* mayHave(database, record, actor, place))) yield* deny(foreignPayload)
       },
       Effect.catch(({ message }) => redirect(message))

@@ -77,8 +77,8 @@ export const layer = (database: Callers | undefined) =>
 /** Whoever may name any user, or read any document, could get any file anyway (FI17). */
 const checkGateway = Effect.fnUntraced(function* (database: Callers | undefined) {
   const identity = yield* PeerIdentity
-  const { hasUsers, trusted } = (yield* RawDatabase).host!.gate.options
-  if (identity._tag !== "Client" || !hasUsers || trusted.has(identity.name)) return
+  const { protectsFiles, trusted } = (yield* RawDatabase).host!.gate.options
+  if (identity._tag !== "Client" || !protectsFiles || trusted.has(identity.name)) return
   if (typeof database === "function" && !judgeCaller(database, { identity }, constVoid)) return
   yield* deny(
     "this key may not read files by their id; list its name in the option trust of a user"
@@ -134,7 +134,7 @@ const begin = Effect.fnUntraced(function* (
 
 const makeRead = Effect.gen(function* () {
   const [database, storage] = [yield* RawDatabase, yield* NodeStorage]
-  const { hasUsers } = database.host!.gate.options
+  const { protectsFiles } = database.host!.gate.options
   const recordOf = Effect.fnUntraced(function* (fileId: string) {
     const record = yield* Effect.mapError(Access.recordOf(database, fileId), ofDatabase)
     return record?.state === "stored" ? record : yield* new FileNotFound()
@@ -163,7 +163,7 @@ const makeRead = Effect.gen(function* () {
   const open: FileHost["Service"]["open"] = Effect.fnUntraced(function* ({ fileId, size, type }) {
     const record = yield* recordOf(fileId)
     if (record.size !== size || record.type !== type) return yield* Effect.die(new Error(madeUp))
-    if (hasUsers) yield* Effect.mapError(Access.checkReader(database, record), ofDatabase)
+    if (protectsFiles) yield* Effect.mapError(Access.checkReader(database, record), ofDatabase)
     return bytesOf(record)
   }, Stream.unwrap)
   return { open, read }
