@@ -128,6 +128,28 @@ test(
   { ...onDisk, collections: [notes()] }
 )
 
+test(
+  "[BK5] a restore with drop refuses a backup that violates the stored definition, and drops nothing",
+  function* (cloud) {
+    const { add, alter, count, create } = toolsFor(cloud)
+    const { documents } = cloud.client
+    yield* create({})
+    for (const _id of ["a", "b", "c"]) yield* add({ _id, code: _id === "a" ? "x" : "y" })
+    const { collections } = yield* Backup.read(cloud.client.stream(TakeBackup, {}))
+    yield* documents.execute({ _tag: "DeleteDocuments", collection, filter: { code: "y" } })
+    for (const [stricter, words] of [
+      [unique, /unique index .* at "c"/],
+      [{ documentsMax: 2 }, /more than the 2 documents/]
+    ] as const) {
+      yield* alter(stricter)
+      const error = yield* Effect.flip(Backup.restore(documents, collections, { drop: true }))
+      assert.match(error.message, words)
+      assert.equal(yield* count, 1)
+    }
+  },
+  onDisk
+)
+
 const withDefault = (name: string, value: Effect.Effect<Date>) =>
   notes({ document: doc({ [name]: Schema.Date.pipe(Schema.withDecodingDefaultKey(value)) }) })
 

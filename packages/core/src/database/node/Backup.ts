@@ -23,8 +23,10 @@ import * as Snapshot from "@distri/store/snapshot/Snapshot"
 import * as Base from "@distri/store/state/Base"
 import { definitionOf } from "@distri/store/state/Builds"
 import { digest } from "@distri/store/state/Digest"
+import { keysOf } from "@distri/store/state/IndexKeys"
 import { empty, type State } from "@distri/store/state/State"
 import * as Tree from "@distri/store/tree/Tree"
+import { equals } from "@distri/store/value/Compare"
 import type { LogIndex, LogTime } from "@distri/store/value/LogIndex"
 import type { Document } from "@distri/store/value/Value"
 import { toLogEntry } from "../../log/raft/internal/committedEntries.ts"
@@ -274,6 +276,7 @@ export const restore = Effect.fnUntraced(function* <E, E2 = never>(
   const { drop = false, ...loading } = options
   const onConflict = loading.onConflict ?? "fail"
   if (onConflict === "fail" && !drop) yield* requireEmpty(target, collections)
+  if (drop) for (const each of collections) yield* requireFit(target, each)
   yield* checkFiles(target, collections, onConflict === "keep" && !drop)
   // The bound of a later collection could cascade into an earlier one.
   for (const { name } of collections.slice(1)) yield* suspendBound(target, name)
@@ -342,6 +345,43 @@ const requireEmpty = Effect.fnUntraced(function* <E>(
     return yield* new BackupError({
       issue: `the cloud already has documents in ${nonEmpty.map(({ name }) => name).join(", ")}, so nothing was restored; choose whether to keep or replace documents with the same id, or to drop the collections first`
     })
+})
+
+/** A dropped collection keeps its definition, which may be stricter than that of the backup. */
+const requireFit = Effect.fnUntraced(function* <E, E2>(
+  target: Documents<E>,
+  { definition, documents, name }: Collection<E2>
+) {
+  const stored = yield* Effect.catchIf(
+    target.describe(name),
+    Schema.is(CollectionNotFound),
+    () => Effect.undefined
+  )
+  const refuse = (problem: string, fix: string) =>
+    new BackupError({ issue: `the backup of ${name} ${problem}, so nothing was restored; ${fix}` })
+  const max = stored?.documentsMax ?? Infinity
+  if (max < (definition.documentsMax ?? Infinity) && (yield* Stream.runCount(documents)) > max)
+    return yield* refuse(
+      `has more than the ${max} documents that it may hold`,
+      "raise documentsMax"
+    )
+  for (const index of stored?.indexes ?? []) {
+    const isAlike = definition.indexes?.some((it) => it.unique && equals(it.keys, index.keys))
+    if (!index.unique || isAlike) continue
+    const seen = new Set<string>()
+    yield* Stream.runForEach(documents, (document) => {
+      const found = keysOf({ ...index, unique: true }, document)
+      // Each key ends with the id.
+      const keys =
+        found._tag === "Keys" && found.keys.map((it) => it.slice(0, -document._id.length))
+      if (keys && !keys.some((key) => seen.has(key)))
+        return Effect.sync(() => keys.forEach((key) => seen.add(key)))
+      return refuse(
+        `violates the unique index "${index.name}" at "${document._id}"`,
+        "restore it under another name, repair it there, and import it"
+      )
+    })
+  }
 })
 
 /** A document with the same id, which has each file of `document` as a value. */
