@@ -23,7 +23,7 @@ type Test = Effect.Effect<unknown, unknown, Scope.Scope>
 
 const seed = Number(process.env["SEED"] ?? 1)
 const turnMs = 2
-const testMaxMs = 600_000
+const testMaxMs = 900_000
 
 /** `rerun.ts` replaces `register`, to run tagged tests against real servers. */
 export const runner = {

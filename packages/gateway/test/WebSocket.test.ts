@@ -4,6 +4,7 @@ import { aliasesOf } from "@distri/core/database/protocol/numberedServices"
 import { Aggregate } from "@distri/core/database/protocol/QueryServices"
 import { Watch } from "@distri/core/database/protocol/WatchService"
 import { WrappedRpcError } from "@distri/core/rpc/Endpoint"
+import * as GeneratedKey from "@distri/core/rpc/GeneratedKey"
 import { DeadlineExceeded } from "@distri/core/rpc/RpcError"
 import { assert } from "@effect/vitest"
 import { Context, Effect, Fiber, Layer, Option, Queue, Schema, Stream } from "effect"
@@ -72,6 +73,32 @@ test("[FN67] a stopped mutation reports its conflicts and the caller's own key",
   )) as DeadlineExceeded
   assert.deepEqual([error.service, error.conflicts, error.idempotencyKey], ["Bill", 6, "k"])
   yield* refuses(504, "stopped after 6 conflicts", "POST /call/Bill", "", bearer("ada"))
+})
+
+test("[DB27] the gateway passes on whether a browser's key is a generated one", function* () {
+  const Bill = Service.make("Bill", { repeat: "keyed", success: Schema.Boolean })
+  const services = RpcGroup.make(Bill)
+  const node = Layer.provide(
+    CloudNode.layer(services, { listen: "127.0.0.1:0" }),
+    Bill.toLayer(() => Effect.map(CurrentRequest, GeneratedKey.isIn))
+  )
+  const { address } = Context.get(yield* Layer.build(node), CloudNode)
+  const client = Context.get(yield* Layer.build(Client.layer({ seeds: [address] })), Client)
+  yield* client.documents.execute({ _tag: "CreateCollection", collection: Notes.collection })
+  const generated: Array<boolean> = []
+  const execute: typeof client.documents.execute = (operation, options) =>
+    GeneratedKey.Derived.use((key) => {
+      generated.push(key === options?.idempotencyKey)
+      return client.documents.execute(operation, options)
+    })
+  const observed = { ...client, documents: { ...client.documents, execute } }
+  const { connect } = yield* startGateway(observed, { ...byToken, services, collections: [Notes] })
+  const browser = yield* connect("ada")
+  for (const options of [{}, { idempotencyKey: "k" }]) {
+    generated.push(yield* browser.call(Bill, undefined, options))
+    yield* browser.collection(Notes).deleteAll({}, options)
+  }
+  assert.deepEqual(generated, [true, true, false, false])
 })
 
 test("[DB77] operators see a default through the WebSocket", function* () {

@@ -22,6 +22,3 @@ export const parse = (key: string): SlotKey | undefined => {
   const match = pattern.exec(key)
   return match === null ? undefined : { slot: match[1]!, seq: Number(match[2]) }
 }
-
-/** Starts each other key that Distri generates for a call. Such a key may expire early (DB27). @category encoding */
-export const generatedMark = "~auto~"

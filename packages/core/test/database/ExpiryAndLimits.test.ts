@@ -1,6 +1,5 @@
 /** Tests the expiry of documents, sessions and keys, and a full database. */
 import { assert, it } from "@effect/vitest"
-import type { Operation } from "@distri/store/command/Command"
 import * as CommandCodec from "@distri/store/command/CommandCodec"
 import { apply } from "@distri/store/apply/apply"
 import * as State from "@distri/store/state/State"
@@ -13,7 +12,6 @@ import * as TestClock from "effect/testing/TestClock"
 import { long } from "../../../harness/tags.ts"
 import { dueOperations } from "../../src/database/node/internal/expiry.ts"
 import type { ReplicatedLog } from "../../src/log/ReplicatedLog.ts"
-import { generatedMark } from "../../src/rpc/SlotKey.ts"
 import { follower, writer } from "./nodes.ts"
 
 const create = { _tag: "CreateCollection", collection: "a" } as const
@@ -124,33 +122,19 @@ it("[DB20] sessions expire after an idle hour, and keys after a day", () => {
   assert.strictEqual(state.keys.size, 0)
 })
 
-it("[DB27] among many keys, only generated ones expire before a day has passed", () => {
-  const minute = 60_000
-  let state = State.empty
-  const add = (time: number, operation: Operation, key?: string) =>
-    (state = apply(state, {
-      index: LogIndex.make(state.index + 1),
-      time: LogTime.make(time),
-      command: {
-        language: 1,
-        sender: key ? { _tag: "Key", owner: "o", key, fingerprint: 1 } : { _tag: "System" },
-        operation
-      }
-    }).state)
-  for (const [at, key] of [`${generatedMark}1`, "payment", `${generatedMark}2`].entries())
-    add(at * minute, create, key)
-  const keysLeftAt = (nowMs: number) => {
-    // Only the size is large, so that the test need not store so many keys.
-    const crowded = { ...state, keys: { ...state.keys, size: 200_000 } }
-    const ago = (ms: number) => (ms > nowMs ? undefined : LogTime.make(nowMs - ms))
-    for (const operation of dueOperations(crowded, nowMs, ago)) add(nowMs, operation)
-    return state.keys.size
+it("[DB27] crowded keys expire after a day, also if no node has run for that long", () => {
+  const [minute, day] = [60_000, 86_400_000]
+  const sender = { _tag: "Key", owner: "o", key: "payment", fingerprint: 1 } as const
+  const command = { language: 1, sender, operation: create }
+  const { state } = apply(State.empty, { index: LogIndex.make(1), time: LogTime.make(0), command })
+  const expires = (nowMs: number, uptimeMs: number, isCrowded: boolean) => {
+    const ago = (ms: number) => (ms > uptimeMs ? undefined : LogTime.make(nowMs - ms))
+    return dueOperations(state, nowMs, ago, isCrowded).length > 0
   }
-  assert.deepStrictEqual(
-    [10, 11, 1440, 1441].map((minutes) => keysLeftAt(minutes * minute)),
-    [3, 2, 2, 1]
-  )
-  assert.strictEqual(keysLeftAt(1441 * minute), 0)
+  assert.isTrue(expires(day, 11 * minute, true))
+  assert.isFalse(expires(day - 1, 11 * minute, true))
+  assert.isFalse(expires(9 * day, 10 * minute, true))
+  assert.isFalse(expires(9 * day, day - 1, false))
 })
 
 long(it.effect)("[DB27] a clock that is ahead does not expire sessions or keys early", () =>

@@ -13,7 +13,7 @@ import { simulated } from "../../../harness/simulated.ts"
 const serviceOf = (name: string) => DatabaseServices.requests.get(name) as Service.Any
 
 it("[QA10] each second name has the schemas and the options of its service", () => {
-  assert.equal(numberedNames.size, 25)
+  assert.equal(numberedNames.size, 26)
   for (const [alias, name] of numberedNames) {
     assert.equal(Fingerprint.of(serviceOf(alias)), Fingerprint.of(serviceOf(name)))
     assert.strictEqual(Service.optionsOf(serviceOf(alias)), Service.optionsOf(serviceOf(name)))

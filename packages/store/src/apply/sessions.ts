@@ -1,5 +1,5 @@
 /** Opens sessions, and expires idle sessions and old idempotency keys. */
-import type { ExpireSessions, OpenSession } from "../command/Command.ts"
+import type { ExpireKeys, ExpireSessions, OpenSession } from "../command/Command.ts"
 import { forgetMax } from "../command/Limits.ts"
 import { emptyResults, type Session } from "../state/State.ts"
 import * as Tree from "../tree/Tree.ts"
@@ -56,6 +56,19 @@ export const expire = (draft: Draft.Draft, op: typeof ExpireSessions.Type): Draf
   }
   // The cost is a flat estimate, however much was deleted.
   Work.spend(forgetMax * Work.entryCost)
+  return noDocumentsWritten(draft)
+}
+
+/** Deletes the named keys that are no newer than `op.indexMax`. @category combinators */
+export const expireKeys = (draft: Draft.Draft, op: typeof ExpireKeys.Type): Draft.Outcome => {
+  const { edit, state } = draft
+  for (const name of op.names) {
+    const storedResult = Tree.get(state.keys, name)
+    if (storedResult === undefined || storedResult.index > op.indexMax) continue
+    forgetKey(draft, name, storedResult)
+    state.keys = Tree.remove(state.keys, name, edit)
+  }
+  Work.spend(op.names.length * Work.entryCost)
   return noDocumentsWritten(draft)
 }
 

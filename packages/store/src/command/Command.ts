@@ -293,6 +293,16 @@ export const ExpireSessions = Schema.TaggedStruct("ExpireSessions", {
   keysBefore: LogTime
 })
 
+/**
+ * Deletes the results with these names in `State.keys`, unless an entry after `indexMax` stored them.
+ *
+ * @category models
+ */
+export const ExpireKeys = Schema.TaggedStruct("ExpireKeys", {
+  names: Schema.Array(Schema.String),
+  indexMax: LogIndex
+})
+
 /** Removes up to 1,000 expired documents. Proposed by the leader. @category models */
 export const ExpireDocuments = Schema.TaggedStruct("ExpireDocuments", {})
 
@@ -331,6 +341,7 @@ export const Operation = Schema.Union([
   Batch,
   OpenSession,
   ExpireSessions,
+  ExpireKeys,
   ExpireDocuments,
   SetLanguage,
   ContinueBuild,

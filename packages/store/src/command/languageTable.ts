@@ -132,8 +132,17 @@ const language4: Row = {
 
 const language5: Row = { keywords: { filter: words("$near"), index: words("$vector") } }
 
+const language6: Row = { fields: { ExpireKeys: words("names indexMax") } }
+
 /** The row of language `n` is at index `n - 1`. @category configuration */
-export const rows: ReadonlyArray<Row> = [language1, language2, language3, language4, language5]
+export const rows: ReadonlyArray<Row> = [
+  language1,
+  language2,
+  language3,
+  language4,
+  language5,
+  language6
+]
 
 /**
  * The fields around the operation, which are the same in all languages: a command's language follows from

@@ -57,6 +57,7 @@ const checkOperation = (
     case "OpenSession":
       return checkId("session", operation.session) ?? checkId("owner", operation.owner)
     case "ExpireSessions":
+    case "ExpireKeys":
     case "ExpireDocuments":
     case "ContinueBuild":
     case "AbortBuild":

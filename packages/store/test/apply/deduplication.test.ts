@@ -130,6 +130,16 @@ describe("a one-shot command", () => {
   })
 })
 
+it("[DB27] ExpireKeys deletes the named keys, except those that are newer than its index", () => {
+  const node = opened()
+  node.run({ _tag: "SetLanguage", language: 6 })
+  for (const name of ["a", "b", "c"]) node.run(add(name), key(add(name), name))
+  const [a, b, c] = names(node.state.keys)
+  node.run({ _tag: "ExpireKeys", names: [b!, b!, c!, "none"], indexMax: node.state.index - 1 })
+  const { keyOrder, keys, keysSum } = node.state
+  assert.deepStrictEqual([[...names(keys)], keyOrder.size, keysSum], [[a, c], 2, ofKeys(keys)])
+})
+
 describe("ExpireSessions", () => {
   it("[ST8] deletes at most 10,000 keys, oldest first, and the rest on the next run", () => {
     const node = opened()

@@ -146,8 +146,8 @@ describe("snapshot contents are validated like commands", () => {
       [[good.with(0, "backup")], noStart],
       [[good.with(1, 2)], "a snapshot of format 2; this release reads 1"],
       [
-        [good.with(2, { ...start, language: 6 })],
-        "a snapshot of language 6; this release knows up to 5"
+        [good.with(2, { ...start, language: 7 })],
+        "a snapshot of language 7; this release knows up to 6"
       ],
       [[good.with(2, { ...start, index: -1 })], noStart],
       [[good.with(2, { ...start, index: 1.5 })], noStart],

@@ -7,6 +7,7 @@ import * as SubscriptionRef from "effect/SubscriptionRef"
 import { databaseKindOf } from "../../database/protocol/serviceNames.ts"
 import type { NodeTable } from "../../nodes/NodeTable.ts"
 import { jsonText } from "../../rpc/codec/jsonText.ts"
+import * as GeneratedKey from "../../rpc/GeneratedKey.ts"
 import { CurrentRequest, type Request } from "../../rpc/RequestContext.ts"
 import * as Sha256 from "../../sha256.ts"
 import { type CallSpec, repeatOf, type RunCall } from "./call.ts"
@@ -35,7 +36,10 @@ export const asNestedCall =
     if (!needsKey) return runCall(context, spec, options, decode)
     const call = (options as WithSameCall | undefined)?.[sameCall] ?? {}
     const idempotencyKey = (call.key ??= deriveKey(outer, spec))
-    return runCall(context, spec, { ...options, idempotencyKey }, decode)
+    const derived = GeneratedKey.isIn(outer)
+      ? Context.add(context, GeneratedKey.Derived, idempotencyKey)
+      : context
+    return runCall(derived, spec, { ...options, idempotencyKey }, decode)
   }
 
 /** For each request, how many calls with a given hash its handler has made. */

@@ -303,7 +303,7 @@ const startParts = Effect.fnUntraced(function* (options: Options) {
   const sweepSnapshots = Effect.map(Clock.currentTimeMillis, transactionSnapshots.sweep)
   const { check, fullness } = yield* makeMonitor(replica.current, limits, external !== undefined)
   const eachSecond = Effect.all([reads.sweep, sweepSnapshots, check, missingIndexes.check])
-  yield* Expiry.run(replica, eachSecond, writes.cascadeGate)
+  yield* Expiry.run(replica, limits, eachSecond, writes.cascadeGate)
   yield* BuildSteps.run(replica, limits, writes.enableLanguageFloor)
   const transactions = yield* startTransactions(reads, transactionSnapshots, home)
   const checks = Replica.isOwn(replica) && {

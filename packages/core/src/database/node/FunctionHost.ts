@@ -100,6 +100,8 @@ export interface FunctionHost {
   readonly commit: (commit: Commit) => Effect.Effect<Written, WriteError>
   /** Enables `Language.floor`, unless it is enabled. Gives up after 5 s. */
   readonly enableLanguageFloor: Effect.Effect<void, WriteError>
+  /** Lets the result with this name in `State.keys` expire early (DB27). */
+  readonly noteGeneratedKey: (name: string) => void
   readonly reserve: TransactionHost["reserve"]
   /** Whether a reservation in this node's queue covers one of the keys. */
   readonly isReserved: (keys: () => ReadonlyArray<string>) => boolean

@@ -17,6 +17,8 @@ const numbered = (service: string, prefix: string, numbers: ReadonlyArray<number
 
 /** Maps each second name to the name of its service. */
 export const numberedNames: ReadonlyMap<string, string> = new Map([
+  // Only a report. It comes first, because `callAnyRelease` needs the last name to be one of 0.6.0.
+  ["distri/Execute/6", "distri/Execute"],
   ...["Execute", "ExecuteAll", "Preview"].flatMap((name) =>
     numbered(`distri/${name}`, `distri/${name}/`, [3, 4, 5])
   ),

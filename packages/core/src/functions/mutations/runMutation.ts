@@ -14,6 +14,7 @@
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import { dryRun } from "@distri/store/apply/Draft"
+import { nameOf } from "@distri/store/apply/mutations"
 import * as Language from "@distri/store/command/Language"
 import type { State } from "@distri/store/state/State"
 import type { ExternalSlots } from "../../database/node/internal/externalSlots.ts"
@@ -37,7 +38,6 @@ import { keyOfRead } from "./hotKeys.ts"
 import * as Limits from "../internal/limits.ts"
 import { Mutations } from "./mutations.ts"
 import * as Outcomes from "./outcomes.ts"
-import { generatedMark } from "../../rpc/SlotKey.ts"
 import { replay } from "./retries.ts"
 import { runHandler } from "./runHandler.ts"
 import { Queries } from "../queries/runQuery.ts"
@@ -46,7 +46,7 @@ export const serve: Serve = ({ handler, service }, payload, { context }) => {
   const node = Context.getUnsafe(context, Mutations)
   const { policies } = Context.getUnsafe(context, Queries)
   const request = Context.get(context, CurrentRequest)
-  const { headers, idempotencyKey = generatedMark + node.newId(), sent } = request
+  const { headers, idempotencyKey = node.newId(), sent } = request
   const user = freshUser(service, context, policies)
   const keys = sent ? { idempotencyKey, sent } : { idempotencyKey }
   const handling = Effect.suspend(() => handler(call.payload()))
@@ -65,7 +65,9 @@ export const serve: Serve = ({ handler, service }, payload, { context }) => {
     position: Position.fromHeaders(headers),
     retries: new RetryState()
   }
-  const { holding, turn } = call
+  const { holding, id, turn } = call
+  if (id.place.seq > 0 || request.isKeyGenerated || request.idempotencyKey === undefined)
+    node.host.noteGeneratedKey(nameOf(id.place.key))
   const reply = turn.retry(() => beginRound(call), node.hotKeys.thenCatchUp)
   return holding ? Effect.onExit(reply, () => Effect.sync(() => holding.release())) : reply
 }

@@ -21,6 +21,7 @@ export const asDecoded = (given: RequestHead): RequestHead => {
     user: given.user,
     headers:
       headers && Object.fromEntries(Object.entries(headers).map((pair) => pair.map(toWellFormed))),
-    party: party?.toWellFormed()
+    party: party?.toWellFormed(),
+    isKeyGenerated: given.isKeyGenerated
   }
 }

@@ -28,6 +28,7 @@ import {
   Preview,
   Reserve
 } from "@distri/core/database/protocol/WriteServices"
+import * as GeneratedKey from "@distri/core/rpc/GeneratedKey"
 import { NotAuthorized } from "@distri/core/rpc/RpcError"
 import type * as Service from "@distri/core/rpc/Service"
 import * as CommandCodec from "@distri/store/command/CommandCodec"
@@ -185,8 +186,9 @@ const writeForwarders = (checkedWrites: CheckedWrites): ReadonlyArray<Forwarder>
         })
       )
     const { operation, sender } = decoded.command
-    const commandKey = `session/${sender.session}/${sender.seq}`
-    return write(operation, user, { ...options, idempotencyKey: scopedKey(user, commandKey) })
+    const idempotencyKey = scopedKey(user, `session/${sender.session}/${sender.seq}`)
+    const written = write(operation, user, { ...options, idempotencyKey })
+    return Effect.provideService(written, GeneratedKey.Derived, idempotencyKey)
   }
   const execute: Forwarder["forward"] = (
     { operation }: Service.Payload<typeof Execute>,

@@ -10,15 +10,15 @@ import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import { dueMs } from "@distri/store/apply/expiry"
 import type { Operation } from "@distri/store/command/Command"
-import { forgetMax } from "@distri/store/command/Limits"
 import type { State } from "@distri/store/state/State"
 import * as Tree from "@distri/store/tree/Tree"
 import { LogTime } from "@distri/store/value/LogIndex"
 import { leaderTask } from "../../../log/leaderTask.ts"
 import { ReplicatedLog } from "../../../log/ReplicatedLog.ts"
 import { monotonicMs } from "../../../monotonicMs.ts"
-import { generatedMark } from "../../../rpc/SlotKey.ts"
 import type { CascadeGate } from "./cascadeGate.ts"
+import { areCrowded, lifetimeMinMinutes } from "./generatedKeys.ts"
+import type { Limits } from "./limits.ts"
 import { proposeAsLeader } from "./proposeAsLeader.ts"
 import type { Replica } from "./replica.ts"
 
@@ -26,12 +26,7 @@ import type { Replica } from "./replica.ts"
 const sessionIdleMs = 60 * 60_000
 /** How long the result for an idempotency key is kept. */
 const keyLifetimeMs = 24 * 60 * 60_000
-/**
- * The least lifetime of a generated key, while there are more than `manyKeysThreshold` keys. It outlasts the retries of
- * any call, whose timeout is at most 10 minutes.
- */
-const shortKeyLifetimeMs = 11 * 60_000
-const manyKeysThreshold = 100_000
+const keyLifetimeMinMs = lifetimeMinMinutes * 60_000
 const checkEveryMs = 1000
 /** The most rounds of proposals in one check. A round removes up to 1,000 documents. */
 const roundsMax = 50
@@ -39,6 +34,7 @@ const roundsMax = 50
 /** Forks its work into the scope. `sweep` is local cleanup, which every node runs once a second. */
 export const run = Effect.fnUntraced(function* (
   replica: Replica,
+  limits: Limits,
   sweep: Effect.Effect<void>,
   gate: CascadeGate
 ) {
@@ -50,13 +46,13 @@ export const run = Effect.fnUntraced(function* (
   let [tickMs, roundsLeft] = [0, 0]
   let wake: (() => void) | undefined
   const logTimeAgo = (ms: number) => history.timeBefore(tickMs - ms)
-  const cutoffs = () => [sessionIdleMs, shortKeyLifetimeMs, keyLifetimeMs].map(logTimeAgo).join()
+  const cutoffs = () => [sessionIdleMs, keyLifetimeMinMs, keyLifetimeMs].map(logTimeAgo).join()
 
   /** A command removes a bounded amount so as not to delay other writes, so several may be needed. */
   const round = Effect.gen(function* () {
     const [state, nowMs] = [yield* replica.state, yield* Clock.currentTimeMillis]
     const findDue = () => ({
-      operations: dueOperations(state, nowMs, logTimeAgo),
+      operations: dueOperations(state, nowMs, logTimeAgo, areCrowded(state, limits)),
       search: { index: state.index, cutoffs: cutoffs(), untilMs: dueMs(state) }
     })
     const { operations, search } = log.documents ? yield* log.documents.run(findDue) : findDue()
@@ -107,18 +103,16 @@ export const run = Effect.fnUntraced(function* (
 export const dueOperations = (
   state: State,
   nowMs: number,
-  logTimeAgo: (ms: number) => LogTime | undefined
+  logTimeAgo: (ms: number) => LogTime | undefined,
+  areKeysCrowded = false
 ): ReadonlyArray<Operation> => {
   const operations: Array<Operation> = []
   if (dueMs(state) <= nowMs) operations.push({ _tag: "ExpireDocuments" })
   const sessionsBefore = logTimeAgo(sessionIdleMs) ?? beforeAnyEntry
-  const early = state.keys.size > manyKeysThreshold ? logTimeAgo(shortKeyLifetimeMs) : undefined
-  const keysBefore = LogTime.make(
-    Math.max(
-      logTimeAgo(keyLifetimeMs) ?? beforeAnyEntry,
-      early === undefined ? beforeAnyEntry : Math.min(early, onlyGeneratedUntil(state))
-    )
-  )
+  // Nodes that restart daily never observe a whole day. So for crowded keys, the log's timestamps measure the rest.
+  const observed = areKeysCrowded ? logTimeAgo(keyLifetimeMinMs) : undefined
+  const estimated = (observed ?? beforeAnyEntry) - (keyLifetimeMs - keyLifetimeMinMs)
+  const keysBefore = logTimeAgo(keyLifetimeMs) ?? LogTime.make(Math.max(beforeAnyEntry, estimated))
   if (hasIdleSession(state, sessionsBefore) || oldestKeyTime(state) <= keysBefore)
     operations.push({ _tag: "ExpireSessions", sessionsBefore, keysBefore })
   return operations
@@ -131,19 +125,6 @@ const hasIdleSession = ({ sessions }: State, cutoff: LogTime) => {
   const scan = Tree.scan(sessions)
   while (scan.next()) if (scan.value.seen <= cutoff) return true
   return false
-}
-
-/** Keys expire in order, so the oldest key that a caller chose also holds back the generated keys after it. */
-const onlyGeneratedUntil = (state: State): number => {
-  const oldest = oldestKeyTime(state)
-  let count = 0
-  for (const [, name] of Tree.entries(state.keyOrder)) {
-    const { mutation, time } = Tree.get(state.keys, name)!
-    const isGenerated = (mutation?.seq ?? 0) > 0 || name.includes(generatedMark)
-    // One command deletes no more, so the search ends there.
-    if (!isGenerated || (++count > forgetMax && time > oldest)) return time - 1
-  }
-  return Infinity
 }
 
 const oldestKeyTime = ({ keyOrder, keys }: State): number => {

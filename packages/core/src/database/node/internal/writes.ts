@@ -17,17 +17,18 @@ import { isUserOperation, type Sender, type UserOperation } from "@distri/store/
 import type { Refused } from "@distri/store/command/Refusal"
 import type { Written } from "@distri/store/command/Result"
 import * as Validate from "@distri/store/command/validate"
+import { keyName } from "@distri/store/state/resultFingerprints"
 import type { State } from "@distri/store/state/State"
 import * as Tree from "@distri/store/tree/Tree"
 import * as Work from "@distri/store/Work"
 import type { ReplicatedLog } from "../../../log/ReplicatedLog.ts"
 import { CurrentRequest, type Request } from "../../../rpc/RequestContext.ts"
-import { generatedMark } from "../../../rpc/SlotKey.ts"
 import type { WriteError } from "../../protocol/DatabaseError.ts"
 import type { WriteOptions, Documents } from "../../protocol/Documents.ts"
 import type { FunctionHost } from "../FunctionHost.ts"
 import type { Slot } from "./cascadeGate.ts"
 import * as Checks from "./checks.ts"
+import * as GeneratedKeys from "./generatedKeys.ts"
 import type { Limits } from "./limits.ts"
 import * as Pacer from "../../caller/internal/pacer.ts"
 import * as Propose from "./propose.ts"
@@ -53,6 +54,7 @@ export interface Writes {
   /** See `FunctionHost`. */
   readonly commit: FunctionHost["commit"]
   readonly enableLanguageFloor: FunctionHost["enableLanguageFloor"]
+  readonly noteGeneratedKey: FunctionHost["noteGeneratedKey"]
   readonly cascadeGate: Slot
   readonly throttle: Throttle
   /** For remote callers only. */
@@ -85,7 +87,8 @@ export const make = Effect.fnUntraced(function* (
     return session
   })
 
-  const write = makeWrite(random, proposeSingle, pacer)
+  const noteGeneratedKey = yield* GeneratedKeys.make(replica, limits, proposeSingle)
+  const write = makeWrite(random, proposeSingle, pacer, noteGeneratedKey)
 
   const withTicket = WriteSession.make((timeout) => openSession(undefined, timeout, "local"))
   // A write without a key takes a ticket of this node's own session, or a random key if none is available.
@@ -93,9 +96,7 @@ export const make = Effect.fnUntraced(function* (
   const writeWithoutKey = (operation: UserOperation, timeout: Duration.Input) =>
     withTicket(timeout, (ticket, remaining) =>
       ticket === undefined
-        ? Effect.flatMap(random.ulid, (key) =>
-            write(operation, generatedMark + key, remaining, "local")
-          )
+        ? Effect.flatMap(random.ulid, (key) => write(operation, key, remaining, "local", true))
         : write(operation, ticket, remaining, "local")
     )
   const executeFor =
@@ -123,6 +124,7 @@ export const make = Effect.fnUntraced(function* (
     executeForRemoteCaller: executeFor("remote"),
     executeAll: makeExecuteAll(replica, propose, pacer),
     ...ofChecks,
+    noteGeneratedKey,
     openSession: (id?: string, timeout: Duration.Input = "10 seconds") =>
       openSession(id, timeout, "remote")
   }
@@ -160,13 +162,15 @@ const makeExecuteAll =
 const makeWrite = (
   random: SecureRandom.SecureRandom["Service"],
   proposeSingle: Propose.Single,
-  pacer: Pacer.Pacer
+  pacer: Pacer.Pacer,
+  noteGeneratedKey: Writes["noteGeneratedKey"]
 ) =>
   Effect.fnUntraced(function* (
     operation: UserOperation,
     keyOrTicket: WriteSession.Ticket | string,
     timeout: Duration.Input,
-    caller: Caller
+    caller: Caller,
+    isKeyGenerated?: boolean
   ) {
     const operationWithIds = yield* withIds(random, operation)
     const owner = yield* ownerFor(caller)
@@ -183,6 +187,9 @@ const makeWrite = (
     const sender = yield* Effect.fromResult(senderOrError)
     const invalidSender = Validate.checkSender(sender)
     if (invalidSender !== undefined) return yield* refuse(invalidSender)
+    // A handler's own key is a chosen one, whatever the key of its request is.
+    isKeyGenerated ??= caller === "remote" && (yield* CurrentRequest).isKeyGenerated
+    if (isKeyGenerated && sender._tag === "Key") noteGeneratedKey(keyName(sender))
     const id = typeof keyOrTicket === "string" ? keyOrTicket : WriteSession.keyOf(keyOrTicket)
     const remoteOwner = caller === "remote" ? owner : undefined
     return yield* proposeSingle(operationWithIds, sender, id, timeout, caller, remoteOwner)
