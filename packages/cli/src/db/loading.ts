@@ -1,7 +1,7 @@
 /** Takes the documents of an import or a restore through the data path: first as a dry run, then by `bulkLoad` (DA44). */
 import { Client } from "@distri/core"
 import { formatIssues } from "@distri/core/cloud/EditServices"
-import { inBatches, sendBatch } from "@distri/core/client/bulkEditing"
+import { beginDryRun, inBatches, sendBatch } from "@distri/core/client/bulkEditing"
 import { EditRefused, type Load } from "@distri/core/cloud/BulkEditServices"
 import { batchMax } from "@distri/store/command/Limits"
 import {
@@ -49,6 +49,7 @@ export interface Clash {
 
 type How = Pick<Load, "earlier" | "onConflict" | "origin" | "resets">
 type Documents = Client["Service"]["documents"]
+type TryBatch = ReturnType<typeof beginDryRun>
 
 /** Fails at the first document that `db` would refuse. `documents` is the target for loading the inputs in their order. */
 export const prepare = Effect.fnUntraced(function* (
@@ -59,8 +60,9 @@ export const prepare = Effect.fnUntraced(function* (
   const inputs = all.filter(({ name }) => checked.has(name))
   /** By collection and id: the first document that refers to a missing one. */
   const needed = new Map(inputs.map(({ name }) => [name, new Map<string, string>()]))
+  const tryBatch = beginDryRun(yield* Client)
   const runs = yield* Effect.forEach(inputs, (input) =>
-    Effect.tap(dryRun(input, how, needed), ({ found }) => refuseClashes(input, found))
+    Effect.tap(dryRun(input, how, needed, tryBatch), ({ found }) => refuseClashes(input, found))
   )
   for (const { danglingAdvice = "", items, name: collection } of inputs) {
     const missing = needed.get(collection)!
@@ -89,7 +91,8 @@ export const subjectOf = (collection: string, { document, line, operation }: Ite
 const dryRun = Effect.fnUntraced(function* (
   { danglingAdvice = "", items, name: collection }: Input,
   how: How,
-  needed: ReadonlyMap<string, Map<string, string>>
+  needed: ReadonlyMap<string, Map<string, string>>,
+  tryBatch: TryBatch
 ) {
   const client = yield* Client
   const replaces = how.onConflict === "replace"
@@ -102,7 +105,7 @@ const dryRun = Effect.fnUntraced(function* (
   let unchanged = 0
   const check = Effect.fnUntraced(function* (batch: ReadonlyArray<Item>) {
     const operations = batch.map((item) => item.operation ?? operationOf(item))
-    const sending = send(client, { ...load, operations }, true)
+    const sending = send(client, { ...load, operations }, tryBatch)
     const replies = yield* Effect.catchTag(sending, "EditRefused", ({ position, reason }) => {
       // A later document may make room.
       if (replaces && reason._tag === "CollectionFull") return Effect.succeed([])
@@ -172,13 +175,15 @@ const refuseClashes = Effect.fnUntraced(function* (
 })
 
 /** A refusal has a `position` only if the whole batch may be sent again. */
-const send = (client: Client["Service"], load: Load, isDryRun: boolean) =>
+const send = (client: Client["Service"], load: Load, tryBatch?: TryBatch) =>
   Stream.runCollect(
     inBatches(load.operations, (operations, start) =>
-      sendBatch(client, { ...load, operations }, isDryRun).pipe(
+      (
+        tryBatch?.({ ...load, operations }) ?? sendBatch(client, { ...load, operations }, false)
+      ).pipe(
         Effect.map((reply) => ({ ...reply, start })),
         Effect.catchTag("EditRefused", ({ position, reason }) => {
-          const done = isDryRun ? [] : load.operations.slice(0, start)
+          const done = tryBatch ? [] : load.operations.slice(0, start)
           return position === undefined || done.some(({ _tag }) => _tag === "AddDocument")
             ? Effect.fail(new EditRefused({ reason }))
             : Effect.fail(new EditRefused({ reason, position: start + position }))
@@ -196,7 +201,7 @@ const targetFor = (client: Client["Service"], names: ReadonlyArray<string>, how:
     if (batch._tag !== "Batch" || at < 0) return documents.execute(batch, options)
     const operations = batch.operations as Load["operations"]
     const load = { collection: names[at]!, operations, awaited: names.slice(at), ...how }
-    return send(client, { _tag: "Load", ...load }, false).pipe(
+    return send(client, { _tag: "Load", ...load }).pipe(
       Effect.map((replies) => ({
         _tag: "Written" as const,
         version: LogIndex.start,

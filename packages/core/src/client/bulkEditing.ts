@@ -13,6 +13,8 @@ import {
   EditRefused,
   FindMatches
 } from "../cloud/BulkEditServices.ts"
+import type { NodeId } from "../rpc/UpdateInfo.ts"
+import * as Address from "../transport/Address.ts"
 import type { Client } from "./Client.ts"
 import { withOperator } from "./operatorName.ts"
 
@@ -41,16 +43,37 @@ export const findMatches = (
 export const sendBatch = ({ call }: Client["Service"], edit: BulkEdit, isDryRun: boolean) =>
   withOperator(call(EditDocuments, { edit: Packed.encode(edit as Value), isDryRun }, options))
 
+/** Returns the function that sends the batches of one dry run. Each goes to the node that has kept the previous one. */
+export const beginDryRun = ({ call, nodes }: Client["Service"]) => {
+  let draft: (typeof EditDocuments.successSchema)["Type"]["draft"]
+  return Effect.fnUntraced(function* (edit: BulkEdit) {
+    const follows = draft && { follows: draft.id }
+    const request = { edit: Packed.encode(edit as Value), isDryRun: true, ...follows }
+    const views = draft && Option.getOrUndefined(yield* Stream.runHead(nodes))
+    const node = views?.get(draft!.node as NodeId)?.info.address ?? ""
+    const anywhere = call(EditDocuments, request, options)
+    const reply = yield* Address.is(node)
+      ? Effect.catch(call(EditDocuments, request, { ...options, node }), (error) =>
+          error instanceof EditRefused ? Effect.fail(error) : anywhere
+        )
+      : anywhere
+    draft = reply.draft ?? draft
+    return reply
+  }, withOperator)
+}
+
 /** Applies `edit` once to each of `ids` that still matches. Emits the counts of each atomic batch. */
 export const editByFilter = (
   client: Client["Service"],
   edit: EditByFilter,
   ids: ReadonlyArray<string>,
   isDryRun: boolean
-) =>
-  inBatches(ids, ($in) =>
-    sendBatch(client, { ...edit, filter: { $and: [{ _id: { $in } }, edit.filter] } }, isDryRun)
+) => {
+  const send = isDryRun ? beginDryRun(client) : (each: BulkEdit) => sendBatch(client, each, false)
+  return inBatches(ids, ($in) =>
+    send({ ...edit, filter: { $and: [{ _id: { $in } }, edit.filter] } })
   )
+}
 
 /** Sends `items` in order. Only the node can tell what fits into a mutation, so a batch that does not is halved. */
 export const inBatches = <I, A, E>(

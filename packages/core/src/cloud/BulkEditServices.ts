@@ -78,14 +78,21 @@ export type Clash = typeof Clash.Type
 export class EditDocuments extends Service.make("distri/EditDocuments", {
   callers: requireCloudKey,
   repeat: "keyed",
-  payload: Schema.Struct({ edit: Schema.Uint8Array, isDryRun: Schema.Boolean }),
+  payload: Schema.Struct({
+    edit: Schema.Uint8Array,
+    isDryRun: Schema.Boolean,
+    /** The id of the `draft` that this dry run continues. */
+    follows: Schema.optionalKey(Schema.String)
+  }),
   success: Schema.Struct({
     matched: Schema.Natural,
     modified: Schema.Natural,
     absent: Schema.Array(Absent),
     clashes: Schema.Array(Clash),
     /** The collections that the handlers of triggers have written in a dry run, if any. */
-    triggered: Schema.optionalKey(Schema.Array(Schema.String))
+    triggered: Schema.optionalKey(Schema.Array(Schema.String)),
+    /** Where the writes of a dry run are kept for its next batch, if triggers may depend on them. */
+    draft: Schema.optionalKey(Schema.Struct({ node: Schema.String, id: Schema.String }))
   }),
   error: EditRefused
 }) {}

@@ -1,6 +1,6 @@
 /** What programs and callers may do wrong with files. `simulation/test/cloud/files.test.ts` has the crashes. */
 import { assert, it } from "@effect/vitest"
-import { Clock, DateTime, Context, Effect, Schema, Stream } from "effect"
+import { Clock, DateTime, Context, Effect, Layer, Schema, Stream } from "effect"
 import {
   Albums,
   Clear,
@@ -269,6 +269,24 @@ test("[FI4] what the system has read is not its user's to attach", function* () 
   yield* call(Save, { _id: "a", photos: [file] })
   yield* fails(asBob(call(Found, { file, from: "a", isSystem: true })), "somebody else has")
   yield* asBob(call(Found, { file, from: "a" }))
+})
+
+test("[TG19] a trigger may copy the files of the documents that it gets", function* () {
+  const { document } = Albums
+  const Versioned = Collection.make(Albums.collection, { document, triggers: ["copy"], open: true })
+  const Versions = Collection.make("versions", { document, open: true })
+  const copy = Versioned.trigger("copy", function* ({ after, before }) {
+    if (before && after)
+      yield* db(Versions).addAll([before, after].map(({ photos }) => ({ photos })))
+  })
+  const { call, documents, send } = yield* start({ collections: [Versioned, Versions] }).pipe(
+    Effect.provide(yield* Layer.build(copy))
+  )
+  const album = { _id: "a", photos: [yield* send("of ada")] }
+  yield* call(Save, album)
+  yield* asBob(call(Save, { ...album, cover: yield* asBob(send("of bob")) }))
+  assert.equal(yield* documents.count("versions"), 2)
+  yield* fails(asBob(call(Save, { ...album, _id: "b" })), "somebody else has uploaded")
 })
 
 withBothSweepers("[FI8] an upload passes its guard and its limit first", function* () {

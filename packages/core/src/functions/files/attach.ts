@@ -50,7 +50,7 @@ const idsIn = (value: unknown) => new Set(referencesIn(value).map(({ fileId }) =
 
 export interface Steps {
   readonly sent: Sent | undefined
-  /** What the handler has read. */
+  /** What the handler has read, and what a running trigger has got. */
   readonly seen: ReadonlyArray<unknown>
   readonly getRecord: (fileId: string) => Effect.Effect<Stored | undefined>
   readonly apply: (operation: typeof UpdateDocument.Type) => Effect.Effect<unknown, unknown>

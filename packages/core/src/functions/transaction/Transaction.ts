@@ -77,7 +77,7 @@ export interface Options {
   readonly stopAt?: ((read: Read, tx: Transaction) => boolean) | undefined
 }
 
-/** Provided only to the steps of a large cascade. */
+/** Provided only to an operator's writes, and to the steps of a large cascade. */
 export const CurrentTransaction = Context.Service<Transaction>("@distri/core/CurrentTransaction")
 
 export class Transaction {
@@ -168,10 +168,11 @@ export class Transaction {
     )
     const withReads = Context.add(Context.add(context, Isolation, inMutation), DbRead, read)
     const withDb = Context.add(withReads, DbWrite, this.write.bind(this))
-    const isCascade = this.meter.name === Triggers.cascadeService
+    const isOwn =
+      this.meter.name === Triggers.cascadeService || Context.get(context, Triggers.Operator)
     return Effect.setContext(
       handler,
-      isCascade ? Context.add(withDb, CurrentTransaction, this) : withDb
+      isOwn ? Context.add(withDb, CurrentTransaction, this) : withDb
     )
   }
 
@@ -180,7 +181,7 @@ export class Transaction {
     return this.#write(definition, given, this.host.triggers.isReachedFrom(definition.collection))
   }
 
-  /** The write that has fired the trigger also runs the triggers of this one. */
+  /** Leaves the triggers in their queue, for the caller to run. */
   writeInTrigger(definition: Any, given: DbOperation): Effect.Effect<Returned, DbError> {
     return this.#write(definition, given, false)
   }
@@ -190,8 +191,19 @@ export class Transaction {
     if (rejection) return rejection
     const operation = copy(given)
     const steps = Effect.gen(() => this.#authorizeAndStore(definition, operation))
-    const writing = (this.#lock ??= Semaphore.makeUnsafe(1)).withPermit(steps)
+    const writing = this.#withLock(steps)
     return this.run.trackWrite(runsTriggers ? this.triggerQueue.after(writing) : writing)
+  }
+
+  #withLock<A, E>(writing: Effect.Effect<A, E>): Effect.Effect<A, E> {
+    return (this.#lock ??= Semaphore.makeUnsafe(1)).withPermit(writing)
+  }
+
+  /** Stores what an unfinished cascade will do to a document, as a write of it would first. */
+  correct(definition: Any, id: string): Effect.Effect<unknown> {
+    const operation = { _tag: "DeleteDocument", collection: definition.collection, id } as const
+    const correcting = Effect.suspend(() => Corrections.upgrade(this, { definition, operation }))
+    return Effect.catch(this.#withLock(correcting), this.abort)
   }
 
   *#authorizeAndStore(definition: Any, given: DbOperation): Effect.fn.Return<Returned, DbError> {

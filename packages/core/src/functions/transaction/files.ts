@@ -57,7 +57,7 @@ const usableIn = (tx: Transaction) => (tx.files ??= { results: [], written: [] }
 
 const stepsOf = (tx: Transaction): Attach.Steps => ({
   sent: tx.options.sent,
-  seen: usableIn(tx).results,
+  seen: [usableIn(tx).results, tx.triggerQueue.documents],
   getRecord: (id) => tx.open(Holds) ?? tx.reader.stored.get(FileRecords, id),
   apply: (operation) => tx.storeUnchecked(FileRecords, operation)
 })

@@ -5,6 +5,9 @@
  * lock, because triggers write too. Their changes join the same queue, so a trigger sees the changes of a document in
  * order. A second lock keeps the handler's concurrent writes from running triggers at the same time.
  *
+ * A document may change again before a trigger's turn has come, as when a cascade clears and then deletes it. The
+ * trigger then gets the net change, so its `after` is always the document that `db` returns (TG16).
+ *
  * **Gotchas**
  *
  * A write that fails may have published corrections, whose triggers are still due.
@@ -15,6 +18,7 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import { memoize } from "effect/Function"
+import * as Fiber from "effect/Fiber"
 import * as Semaphore from "effect/Semaphore"
 import type { Stored } from "@distri/store/state/State"
 import { date, equals } from "@distri/store/value/Compare"
@@ -35,6 +39,7 @@ import * as Verdict from "../../Verdict.ts"
 import { type DbOperation, DbWrite } from "../DbWrite.ts"
 import { toHandler } from "../internal/definition.ts"
 import { isOversized } from "../internal/limits.ts"
+import { orphansAt } from "../references/orphans.ts"
 import { upgraded } from "../stored/upgraded.ts"
 import type { Applied } from "./apply.ts"
 import { actionOf, addEntry, type Changed } from "./history.ts"
@@ -65,32 +70,52 @@ export const GivesWay = Context.Reference("@distri/core/functions/GivesWay", {
   defaultValue: () => false
 })
 
+/** Lets a restore see and skip the writes of the handlers of triggers. */
+export const TriggerWrites = Context.Reference<(write: DbWrite["Service"]) => DbWrite["Service"]>(
+  "@distri/core/functions/TriggerWrites",
+  { defaultValue: () => (write) => write }
+)
+
 /** The author of what a large cascade changes. */
 export const cascadeService = "distri/Cascade"
 
 /** How many triggers may lead to one another. */
 export const depthMax = 16
 
-interface Pending {
+interface Step {
   readonly change: Change
   readonly isCascade: boolean
   readonly isReplaced: boolean
   /** Whether it follows from the large cascade of another transaction, which this one has only met. */
   readonly isForeign: boolean
-  /** The triggers whose writes have led to it. */
+}
+
+/** The changes of one document that a trigger has yet to see. */
+interface Pending {
+  readonly trigger: Trigger
+  readonly steps: Array<Step>
+  /** The triggers whose writes have led to the first step. */
   readonly chain: ReadonlyArray<Trigger>
 }
 
+const keyOf = ({ collection, id }: Change, trigger?: Trigger) =>
+  JSON.stringify([collection, id, trigger?.name])
+
 export class TriggerQueue {
+  /** The documents that the running trigger has got. It may copy their files (TG19). */
+  documents: ReadonlyArray<Fields | undefined> = []
+
   readonly #tx: Transaction
   readonly #lock = Semaphore.makeUnsafe(1)
   readonly #pending: Array<Pending> = []
   #done = 0
+  /** By document and trigger: those of `#pending` that have not begun. */
+  readonly #waiting = new Map<string, Pending>()
   /** Ends with the trigger that is running. */
   #chain: ReadonlyArray<Trigger> = []
   #wasInterrupted = false
   #isForeign = false
-  /** By collection and id: the changes with which documents have given way. */
+  /** By document: the changes with which documents have given way. */
   readonly #held = new Map<string, Change>()
   /** What cascades and triggers have changed. Undefined once any other write than a delete has fired a trigger. */
   #followers: Set<Transaction["changes"][number]> | undefined = new Set()
@@ -120,11 +145,28 @@ export class TriggerQueue {
   add({ changes, operation }: Applied, isCascaded: boolean, isCorrection: boolean): void {
     const [isCascade, chain] = [isCascaded || isCorrection, this.#chain]
     const [isReplaced, isForeign] = ["replace" in operation, isCorrection || this.#isForeign]
+    const givesWay = Fiber.getCurrent()!.getRef(GivesWay)
     for (const change of changes) {
       if (change.kind === "expired") continue
-      this.#pending.push({ change, isCascade, isReplaced, isForeign, chain })
+      const step = this.#joined({ change, isCascade, isReplaced, isForeign }, givesWay)
+      if (step) this.#enqueue(step)
       if (isCascade) this.#followers?.add(change)
       else if (chain.length === 0 && change.after) this.#followers = undefined
+    }
+  }
+
+  #enqueue(step: Step): void {
+    for (const trigger of this.#tx.host.triggers.of(step.change.collection)!) {
+      const key = keyOf(step.change, trigger)
+      const waiting = this.#waiting.get(key)
+      // The entry of a history has only one author.
+      if (waiting && !(trigger.history && waiting.steps[0]!.isForeign !== step.isForeign)) {
+        waiting.steps.push(step)
+        continue
+      }
+      const pending = { trigger, steps: [step], chain: this.#chain }
+      this.#pending.push(pending)
+      this.#waiting.set(key, pending)
     }
   }
 
@@ -145,6 +187,7 @@ export class TriggerQueue {
     return Effect.onExit(running, (exit) => {
       this.#chain = []
       this.#isForeign = false
+      this.documents = []
       for (const change of this.#followers ? changes.slice(start) : []) this.#followers!.add(change)
       this.#wasInterrupted ||= Exit.isFailure(exit)
       return Effect.void
@@ -153,40 +196,39 @@ export class TriggerQueue {
 
   *#runEach(context: Context.Context<never>): Effect.fn.Return<void> {
     const tx = this.#tx
-    if (Context.get(context, Operator)?.skipsTriggers) this.#done = this.#pending.length
+    const skipsTriggers = Context.get(context, Operator)?.skipsTriggers
     const author = authorOf(tx, context)
     const contextFor = memoize((trigger: Trigger) => contextOf(tx, trigger, context))
     for (; this.#done < this.#pending.length; this.#done += 1) {
-      const pending = this.#joined(this.#pending[this.#done]!, Context.get(context, GivesWay))
-      if (pending === undefined) continue
-      this.#isForeign = pending.isForeign
-      const by = pending.isForeign ? { service: cascadeService } : author
-      const triggers = tx.host.triggers.of(pending.change.collection)!
-      const changed = yield* asReadsShow(triggers[0]!.source, pending)
-      // An upgrade only stores what reads already show.
-      if (equals(changed.before, changed.after)) continue
-      for (const trigger of triggers) {
-        const { history, on } = trigger
-        if (!on.includes(actionOf(changed.before, changed.after))) continue
-        this.#chain = [...pending.chain, trigger]
-        if (pending.chain.length > depthMax) return yield* tx.abort(loopOf(pending.chain))
-        const running = history
-          ? addEntry(tx, history, changed, by)
-          : runHandler(trigger, changed, by, contextFor(trigger))
-        yield* Effect.catchCause(running, (cause) =>
-          this.#fail(trigger, changed.id, cause, context)
-        )
-      }
+      if (skipsTriggers) continue
+      const pending = this.#pending[this.#done]!
+      const { chain, steps, trigger } = pending
+      const { history, on, source } = trigger
+      this.#chain = chain
+      if (!history) yield* finishCascades(tx, source, steps.at(-1)!.change)
+      const key = keyOf(steps[0]!.change, trigger)
+      if (this.#waiting.get(key) === pending) this.#waiting.delete(key)
+      const changed = yield* netChangeOf(source, steps)
+      if (!changed || !on.includes(actionOf(changed.before, changed.after))) continue
+      if (chain.length > depthMax) return yield* tx.abort(loopOf(chain))
+      this.#chain = [...chain, trigger]
+      this.#isForeign = changed.isForeign
+      this.documents = [changed.before, changed.after]
+      const by = changed.isForeign ? { service: cascadeService } : author
+      const running = history
+        ? addEntry(tx, history, changed, by)
+        : runHandler(trigger, changed, by, contextFor(trigger))
+      yield* Effect.catchCause(running, (cause) => this.#fail(trigger, changed.id, cause, context))
     }
   }
 
-  #joined(pending: Pending, givesWay: boolean): Pending | undefined {
-    if (!givesWay && this.#held.size === 0) return pending
-    const key = `${pending.change.collection}/${pending.change.id}`
+  #joined(step: Step, givesWay: boolean): Step | undefined {
+    if (!givesWay && this.#held.size === 0) return step
+    const key = keyOf(step.change)
     const held = this.#held.get(key)
-    const change = held ? ({ ...pending.change, before: held.before } as Change) : pending.change
+    const change = held ? ({ ...step.change, before: held.before } as Change) : step.change
     if (givesWay) return void this.#held.set(key, change)
-    return this.#held.delete(key) ? { ...pending, change, isReplaced: true } : pending
+    return this.#held.delete(key) ? { ...step, change, isReplaced: true } : step
   }
 
   #fail(
@@ -281,10 +323,35 @@ const userOf = (actor: Actor | undefined): string | undefined => {
     : undefined
 }
 
+/** Reads already show what a large cascade has yet to do to the document, so that becomes a step of its change. */
+const finishCascades = (tx: Transaction, source: Any, { after, id }: Change) =>
+  Effect.flatMapEager(after ? orphansAt(tx.source()) : Effect.undefined, (orphans) =>
+    Effect.flatMapEager(orphans?.correct(source, after!) ?? Effect.succeed(after), (shown) =>
+      shown === after ? Effect.void : tx.correct(source, id)
+    )
+  )
+
+/** Undefined if the steps cancel out. */
+const netChangeOf = Effect.fnUntraced(function* (source: Any, steps: ReadonlyArray<Step>) {
+  let net: (Changed & { readonly isForeign: boolean }) | undefined
+  for (const step of steps) {
+    const changed = yield* asReadsShow(source, step)
+    // An upgrade only stores what reads already show.
+    if (equals(changed.before, changed.after)) continue
+    net = {
+      ...changed,
+      ...(net && { before: net.before, bytes: net.bytes + changed.bytes }),
+      isCascade: step.isCascade || net?.isCascade === true,
+      isForeign: step.isForeign && net?.isForeign !== false
+    }
+  }
+  return steps.length > 1 && equals(net?.before, net?.after) ? undefined : net
+})
+
 const unstableIn = memoize(findUnstableDefaults)
 
-const asReadsShow = (source: Any, pending: Pending): Effect.Effect<Changed> => {
-  const { change, isCascade, isReplaced } = pending
+const asReadsShow = (source: Any, step: Step): Effect.Effect<Changed> => {
+  const { change, isCascade, isReplaced } = step
   const [old, now] = [change.before?.document, change.after?.document]
   const bytes = (change.before?.bytes ?? 0) + (change.after?.bytes ?? 0)
   const stored = { id: change.id, before: old, after: now, isCascade, bytes }
@@ -331,7 +398,8 @@ const contextOf = (tx: Transaction, trigger: Trigger, ofWriter: Context.Context<
     triggered?.add(definition.collection)
     return tx.writeInTrigger(definition, operation)
   }
-  return Context.makeUnsafe<never>(services.set(Acting.key, system).set(DbWrite.key, write))
+  services.set(DbWrite.key, Context.get(ofWriter, TriggerWrites)(write))
+  return Context.makeUnsafe<never>(services.set(Acting.key, system))
 }
 
 const runHandler = Effect.fnUntraced(function* (

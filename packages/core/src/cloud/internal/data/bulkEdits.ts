@@ -27,15 +27,17 @@ import {
   FindMatches,
   type Load
 } from "../../BulkEditServices.ts"
+import type { DryRuns } from "./dryRuns.ts"
 import { addTogether, preloadFor, type Trace, writeEach } from "./loads.ts"
 import { asOperator, editMatches } from "./operatorWrites.ts"
 import { describe } from "./storedTypes.ts"
 import { unpackAs } from "./unpack.ts"
 import { upgraded } from "./wholeDocuments.ts"
 
-interface Node {
+export interface Node {
   readonly host: FunctionHost
   readonly byName: ReadonlyMap<string, Collection.Any>
+  readonly dryRuns: DryRuns
   readonly mutations: Effect.Effect<LocalMutations.Run>
   readonly queries: Effect.Effect<LocalQueries.Run>
 }
@@ -43,15 +45,17 @@ interface Node {
 export const layer = (node: Node) =>
   Layer.mergeAll(
     FindMatches.toLayer((request) => findMatches(node, request)),
-    EditDocuments.toLayer(({ edit, isDryRun }) =>
-      Effect.flatMap(unpack(BulkEdit, edit), (decoded) => editDocuments(node, decoded, isDryRun))
+    EditDocuments.toLayer(({ edit, follows, isDryRun }) =>
+      Effect.flatMap(unpack(BulkEdit, edit), (decoded) =>
+        editDocuments(node, decoded, isDryRun, follows)
+      )
     )
   )
 
 const invalid = (issue: string) =>
   new EditRefused({ reason: new InvalidCommand({ path: "", issue }) })
 
-const unpack = <S extends Schema.Codec<unknown, unknown>>(schema: S, bytes: Uint8Array) =>
+export const unpack = <S extends Schema.Codec<unknown, unknown>>(schema: S, bytes: Uint8Array) =>
   Effect.mapError(unpackAs(schema, bytes), invalid)
 
 const definitionOf = ({ byName }: Node, collection: string) =>
@@ -96,11 +100,11 @@ const findMatches = Effect.fnUntraced(function* (
 const Counts = Schema.Struct({ matched: Schema.Natural, modified: Schema.Natural })
 const Outcome = Schema.fromJsonString(Schema.toCodecJson(Schema.Union([EditRefused, Counts])))
 
-const editDocuments = (node: Node, edit: BulkEdit, isDryRun: boolean) =>
-  Effect.tapError(run(node, edit, isDryRun ? "dry" : "real"), ({ position, reason }) =>
+export const editDocuments = (node: Node, edit: BulkEdit, isDryRun: boolean, follows?: string) =>
+  Effect.tapError(run(node, edit, isDryRun ? "dry" : "real", follows), ({ position, reason }) =>
     // What ends `addTogether` as a defect has no position.
     edit._tag === "Load" && position === undefined && reason._tag !== "InvalidCommand"
-      ? run(node, edit, "locate")
+      ? run(node, edit, "locate", follows)
       : Effect.void
   )
 
@@ -114,10 +118,17 @@ const starved = (edit: BulkEdit) => {
   )
 }
 
+/** Whether this edit, or another of its command, may fire triggers. */
+const mayFire = ({ triggers }: FunctionHost, edit: BulkEdit) =>
+  edit._tag === "Load"
+    ? [edit.collection, ...edit.awaited].some((name) => triggers.of(name))
+    : triggers.isReachedFrom(edit.collection)
+
 const run = Effect.fnUntraced(function* (
   node: Node,
   edit: BulkEdit,
-  mode: "real" | "dry" | "locate"
+  mode: "real" | "dry" | "locate",
+  follows: string | undefined
 ) {
   const isDryRun = mode !== "real"
   const definition = yield* definitionOf(node, edit.collection)
@@ -144,7 +155,8 @@ const run = Effect.fnUntraced(function* (
   const checked = isOfRestore
     ? RequiredMembers.unchecked(writing)
     : RequiredMembers.checkedAfter(writing)
-  const block = asSystem(checked).pipe(
+  const batch = isDryRun && mayFire(node.host, edit) ? node.dryRuns(follows) : undefined
+  const block = asSystem(batch?.run(checked) ?? checked).pipe(
     Effect.mapError((reason) =>
       reason instanceof EditRefused ? reason : new EditRefused({ ...trace.place, reason })
     ),
@@ -156,12 +168,13 @@ const run = Effect.fnUntraced(function* (
   const [mutations, triggered] = [yield* node.mutations, new Set<string>()]
   const commit = (skipsTriggers: boolean) =>
     asOperator(mutations(EditDocuments._tag, block, key), { skipsTriggers, triggered })
-  // A trigger may need a parent that the load stores first, but its dry run does not.
-  const committing = Effect.catchDefect(commit(false), (defect) =>
-    isDryRun && trace.absent.length > 0 && defect instanceof InvalidCommand
-      ? commit(true)
-      : Effect.die(defect)
-  )
+  const committing = Effect.catchDefect(commit(false), (defect) => {
+    // A trigger may have missed a document that the real run stores first.
+    const lacksWrites = batch && (batch.isIncomplete || trace.absent.length > 0)
+    if (!lacksWrites || !(defect instanceof InvalidCommand)) return Effect.die(defect)
+    batch.isIncomplete = true
+    return commit(true)
+  })
   const text = yield* committing.pipe(
     // The refusal is stored under the same key, so that no earlier attempt can commit after it.
     Effect.catch((error) => {
@@ -179,5 +192,7 @@ const run = Effect.fnUntraced(function* (
   const outcome = Schema.decodeSync(Outcome)(text)
   if (outcome instanceof EditRefused) return yield* outcome
   const seen = isDryRun && triggered.size > 0 ? { triggered: [...triggered] } : {}
-  return { ...outcome, absent: isDryRun ? trace.absent : [], clashes: trace.clashes, ...seen }
+  const kept = batch && { draft: yield* batch.keep }
+  const absent = isDryRun ? trace.absent : []
+  return { ...outcome, absent, clashes: trace.clashes, ...seen, ...kept }
 })

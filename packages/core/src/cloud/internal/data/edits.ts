@@ -34,6 +34,7 @@ import {
   NoteEdit
 } from "../../EditServices.ts"
 import * as BulkEdits from "./bulkEdits.ts"
+import * as DryRuns from "./dryRuns.ts"
 import { findIssues } from "./misfits.ts"
 import { asOperator, editOne } from "./operatorWrites.ts"
 import { describeProgram } from "./shapes.ts"
@@ -41,7 +42,7 @@ import * as StoredTypes from "./storedTypes.ts"
 import { unpack, unpackAs } from "./unpack.ts"
 import { identify, upgraded } from "./wholeDocuments.ts"
 
-export const layer = (collections: ReadonlyArray<Collection.Any>) =>
+export const layer = (collections: ReadonlyArray<Collection.Any>, node: string) =>
   Layer.unwrap(
     Effect.gen(function* () {
       const byName = new Map(collections.map((each) => [each.collection, each]))
@@ -53,8 +54,9 @@ export const layer = (collections: ReadonlyArray<Collection.Any>) =>
         Effect.cached(Effect.uninterruptible(Effect.setContext(make, context as never)))
       const mutations = yield* onDemand(LocalMutations.make)
       const queries = yield* onDemand(LocalQueries.make)
+      const dryRuns = yield* DryRuns.make(database.host!, node)
       return Layer.mergeAll(
-        BulkEdits.layer({ host: database.host!, byName, mutations, queries }),
+        BulkEdits.layer({ host: database.host!, byName, dryRuns, mutations, queries }),
         DescribeProgram.toLayer(() =>
           Effect.succeed(
             describeProgram(byName.values(), offered.values() as Iterable<Service.Any>)

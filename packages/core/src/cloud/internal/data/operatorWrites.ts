@@ -1,6 +1,6 @@
 /**
  * An operator's writes, as blocks of a mutation. They use `db` as the system. The types of a program keep its writes
- * within the schema, so these check their results instead (DA44).
+ * within the schema, so these check their results instead (DA44), before any trigger gets them (TG17).
  */
 import * as Effect from "effect/Effect"
 import { InvalidCommand, InvalidDocument, RevisionMismatch } from "@distri/store/command/Refusal"
@@ -12,6 +12,7 @@ import { completeUpdate } from "../../../database/collection/internal/defaults/c
 import { migrationAdvice } from "../../../database/node/internal/transitions.ts"
 import { DbRead } from "../../../functions/DbRead.ts"
 import { type DbOperation, DbWrite } from "../../../functions/DbWrite.ts"
+import { CurrentTransaction } from "../../../functions/transaction/Transaction.ts"
 import { Operator, TriggerFailed } from "../../../functions/transaction/triggers.ts"
 import { CurrentRequest } from "../../../rpc/RequestContext.ts"
 import { type EditByFilter, EditRefused } from "../../BulkEditServices.ts"
@@ -47,6 +48,14 @@ const writer = DbWrite.useSync(
         : error
     )
 )
+
+/** Runs the triggers of the writes in `block` only after it has succeeded. */
+const thenTriggers = <A, E, R>(block: Effect.Effect<A, E, R>) =>
+  Effect.flatMap(CurrentTransaction, (tx) =>
+    Effect.provideService(block, DbWrite, tx.writeInTrigger.bind(tx)).pipe(
+      Effect.tap(() => tx.triggerQueue.after(Effect.void))
+    )
+  )
 
 export const toAdd = Effect.fnUntraced(function* (
   definition: Collection.Any,
@@ -102,7 +111,7 @@ export const editOne = Effect.fnUntraced(function* (
   yield* write(definition, yield* completeUpdate(definition.document.ast, edit))
   const result = yield* get(definition, id)
   return { matched, modified: yield* checkUpdate(definition, before, result?.document), id }
-})
+}, thenTriggers)
 
 export const editMatches = Effect.fnUntraced(function* (
   definition: Collection.Any,
@@ -129,7 +138,7 @@ export const editMatches = Effect.fnUntraced(function* (
       (reason) => new EditRefused({ reason, id: document._id })
     )
   return { matched, modified }
-})
+}, thenTriggers)
 
 /** Returns 1 if the program reads another document now. There is no `result` if the update has let it expire. */
 const checkUpdate = Effect.fnUntraced(function* (

@@ -43,7 +43,7 @@ export const partsFor = (
   )
   const edits = partOf(
     [...editServices, ...bulkEditServices, ListDeclarations],
-    Layer.merge(Edits.layer(all), declarations)
+    Layer.merge(Edits.layer(all, node), declarations)
   )
   if (changing.length + references.edges.length === 0) return [edits]
   return [partOf(upkeepServices, Layer.unwrap(start(options, listed, changing, node))), edits]
