@@ -31,34 +31,47 @@ const makeBank = () => {
 }
 
 for (const place of ["at once", "in a transaction"])
-  simulated(`[WF83] [WF117] an offer with the id of a failed job runs or fails: ${place}`, () =>
-    Effect.gen(function* () {
-      const { deploy, run } = yield* makeCloud({ options: { keepFinished: "10 seconds" } })
-      const { bank, call } = makeBank()
-      const keep = (text: string) => Payouts.offer(text, { id: "sync", ifExists: "keep" })
-      yield* deploy(
-        Layer.merge(
-          Payouts.consume((text) => Effect.andThen(call, write(text))),
-          Flow.toLayer(({ id }) =>
-            transact("offer", function* () {
-              yield* keep(id.slice(0, 1))
-            })
+  for (const waitMs of [0, 20_000])
+    simulated(
+      `[WF83] [WF117] an offer with the id of a failed job runs or fails: ${place}, ${waitMs} ms`,
+      () =>
+        Effect.gen(function* () {
+          const { deploy, run } = yield* makeCloud({ options: { keepFinished: "10 seconds" } })
+          const { bank, call } = makeBank()
+          const keep = (text: string) => Payouts.offer(text, { id: "sync", ifExists: "keep" })
+          yield* deploy(
+            Layer.merge(
+              Payouts.consume((text) => Effect.andThen(call, write(text))),
+              Flow.toLayer(({ id }) =>
+                transact("offer", function* () {
+                  yield* keep(id.slice(0, 1))
+                })
+              )
+            )
           )
-        )
-      )
-      let count = 0
-      const offer = (text: string) =>
-        run(place === "at once" ? keep(text) : Flow.execute({ id: `${text}${count++}` }))
-      yield* Effect.andThen(offer("a"), Effect.sleep("2 seconds"))
-      bank.isDown = false
-      assert.include(yield* failureOf(run(Payouts.offer("a", { id: "sync" }))), "has failed")
-      yield* Effect.andThen(offer("a"), Effect.sleep("20 seconds"))
-      assert.include(yield* failureOf(offer("b")), "retry or delete that job")
-      assert.deepEqual(yield* run(written), [])
-      yield* Effect.andThen(offer("a"), Effect.sleep("2 seconds"))
-      assert.deepEqual(yield* run(written), ["a"])
-    })
-  )
+          let count = 0
+          const offer = (text: string) =>
+            run(place === "at once" ? keep(text) : Flow.execute({ id: `${text}${count++}` }))
+          yield* Effect.andThen(offer("a"), Effect.sleep("2 seconds"))
+          bank.isDown = false
+          assert.include(yield* failureOf(run(Payouts.offer("a", { id: "sync" }))), "has failed")
+          yield* Effect.sleep(waitMs)
+          assert.include(yield* failureOf(offer("b")), "retry or delete that job")
+          assert.deepEqual(yield* run(written), [])
+          yield* Effect.andThen(offer("a"), Effect.sleep("2 seconds"))
+          assert.deepEqual(yield* run(written), ["a"])
+        })
+    )
+
+simulated("[WF83] [WF27] an offer fails if it would keep a failed job that holds up its key", () =>
+  Effect.gen(function* () {
+    const { deploy, run } = yield* makeCloud()
+    yield* deploy(Payouts.consume(() => makeBank().call))
+    const offer = run(Payouts.offer("a", { id: "sync", key: "ann", ifExists: "keep" }))
+    yield* Effect.andThen(offer, Effect.sleep("2 seconds"))
+    assert.include(yield* failureOf(offer), "retry or delete that job")
+  })
+)
 
 simulated("[WF117] a failed job and a failed run outlast keepFinished, and can be retried", () =>
   Effect.gen(function* () {

@@ -159,7 +159,7 @@ const addTo = (write: DbWrite["Service"], { hasLapsed, operationsOfOffer }: Runn
         if (yield* freeId(write, offer)) return yield* adding
         // Not from the replica, which lacks a job that this transaction has offered.
         const stored = yield* readJob(hashOf(offer.name, offer.id))
-        if (stored && hasLapsed(stored) && isRetryOf(offer, stored, undefined))
+        if (stored && isRetryOf(offer, stored, hasLapsed))
           return yield* Effect.andThen(freeId(write, { ...offer, ifExists: "replace" }), adding)
         yield* checkUsedId(offer, stored, hasLapsed, /* isInTransaction */ true)
       })
@@ -281,11 +281,7 @@ export const makeOffer = Effect.fnUntraced(function* (
       const filter = { _id: stored._id, isWithdrawn: true }
       yield* documents.execute({ _tag: "DeleteDocuments", collection, filter })
     }
-    if (
-      stored &&
-      hasLapsed(stored) &&
-      isRetryOf(offer, stored, bodyOf(yield* Effect.context<never>()))
-    ) {
+    if (stored && isRetryOf(offer, stored, hasLapsed, bodyOf(yield* Effect.context<never>()))) {
       const filter = { _id: stored._id, state: "failed", at: stored.at }
       const removal: SingleOperation = { _tag: "DeleteDocuments", collection, filter }
       return void (yield* documents.execute({

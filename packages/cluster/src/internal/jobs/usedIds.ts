@@ -46,15 +46,25 @@ const isReplayed = ({ run }: Job, replay: Replay | undefined) =>
 /** Whether a failed job has outlasted `keepFinished`, and so no longer stands for later offers of its id. */
 export type HasLapsed = (job: Job) => boolean
 
-/** A job that holds the later jobs of its key leaves only by an operator's decision (WF27). */
 export const makeHasLapsed =
   (keepMs: number, logTimeMs: () => number): HasLapsed =>
-  ({ at, key, state }) =>
-    state === "failed" && key === undefined && at.getTime() + keepMs <= logTimeMs()
+  ({ at, state }) =>
+    state === "failed" && at.getTime() + keepMs <= logTimeMs()
 
-/** Whether `offer` takes the place of the job `stored`. It has the same value, so no failed work is lost (WF117). */
-export const isRetryOf = (offer: Offer, stored: Job, replay: Replay | undefined) =>
-  !offer.name.startsWith(jobPrefix) && !isReplayed(stored, replay) && !hasOtherValue(stored, offer)
+/** A failed job will not do the work that `keep` expects of it. But a body may have made this offer before the failure. */
+const isSpent = (offer: Offer, stored: Job, hasLapsed: HasLapsed, replay?: Replay) =>
+  hasLapsed(stored) || (stored.state === "failed" && offer.ifExists === "keep" && !replay)
+
+/**
+ * Whether `offer` takes the place of the job `stored`. It has the same value, so no failed work is lost (WF117). A job
+ * that holds the later jobs of its key leaves only by an operator's decision (WF27).
+ */
+export const isRetryOf = (offer: Offer, stored: Job, hasLapsed: HasLapsed, replay?: Replay) =>
+  isSpent(offer, stored, hasLapsed, replay) &&
+  stored.key === undefined &&
+  !offer.name.startsWith(jobPrefix) &&
+  !isReplayed(stored, replay) &&
+  !hasOtherValue(stored, offer)
 
 /** Dies unless the job `stored` does what `offer` asks for, or the offer says to keep that job. */
 export const checkUsedId = (
@@ -73,7 +83,8 @@ export const checkUsedId = (
       const mistake = `the job ${JSON.stringify(id)} of the queue ${name} ${conflict}, so this offer would have no effect; ${fix}. All users share the ids of a queue`
       return replay?.refuse(mistake) ?? Effect.die(new Error(mistake))
     }
-    if (hasLapsed(stored)) return refuse("has failed, and keeps its id", "retry or delete that job")
+    if (isSpent(offer, stored, hasLapsed, replay))
+      return refuse("has failed, and keeps its id", "retry or delete that job")
     if (ifExists || deduplicate) return Effect.void
     // A body cannot tell whether it has made this offer before the job failed.
     const mustBeWaiting = isInTransaction || (stored.state === "failed" && replay === undefined)
