@@ -91,6 +91,23 @@ it.each<[string, number, Sizes, string]>([
   assert.equal(forecastAfter(minutes, sizesAt), expected)
 })
 
+it.each([0, 170, 700])(
+  "[FL6] a nightly deletion at minute %i warns only if it comes late",
+  (at) => {
+    const purged =
+      (rate: number): Sizes =>
+      (minute) => ({ logs: rate * ((minute + day - at) % day) })
+    for (let minute = 2 * day; minute < 3 * day; minute += 97)
+      assert.notMatch(forecastAfter(minute, purged(550)), /^soon/)
+    assert.match(forecastAfter(2 * day + at + 6 * hour, purged(800)), /^soon/)
+    const sudden: Sizes = (minute) => ({
+      ...purged(300)(minute),
+      results: 6000 * Math.max(0, minute - 3 * day - at - hour)
+    })
+    assert.match(forecastAfter(3 * day + at + hour + 6, sudden), /^soon: results/)
+  }
+)
+
 it("[FL6] the limit that is reached first decides", () => {
   assert.equal(forecastAfter(3, fast, 38_800_000), "soon: results, maxBytes in 1.0 h")
 })

@@ -3,7 +3,8 @@
  *
  * It keeps a few samples at each of several intervals. Minutes reveal a fast writer early, and days reveal a nightly
  * job. A series yields the median of its rates, so one import or a burst is no trend. The rate is also at most the
- * average over the series, so data that is regularly deleted is no trend either.
+ * average over the series, so data that is regularly deleted is no trend either. A series shorter than a day
+ * misses a nightly deletion, so it does not predict beyond the next one.
  */
 import { type Amounts, type Limit, limitNames } from "./Capacity.ts"
 
@@ -26,8 +27,8 @@ export interface Forecast {
 }
 
 const minuteMs = 60_000
-const dayMs = 1440 * minuteMs
-const intervalsMs = [minuteMs, 10 * minuteMs, 240 * minuteMs, dayMs]
+const [hoursMs, dayMs] = [240 * minuteMs, 1440 * minuteMs]
+const intervalsMs = [minuteMs, 10 * minuteMs, hoursMs, dayMs]
 const [samplesMin, samplesMax] = [4, 7]
 const soonMs = 7 * dayMs
 /** A series predicts reliably up to this multiple of its own duration: 10 hours after 3 minutes, a week after an hour. */
@@ -49,7 +50,7 @@ export const record = (
 }
 
 /** A bounded collection grows quickly until it has reached its bound, so only these series count it. */
-const boundedFromMs = 240 * minuteMs
+const boundedFromMs = hoursMs
 
 /** The name under which a sample has the memory of the idempotency keys. No collection can have it. */
 export const keysName = "(idempotency keys)"
@@ -71,7 +72,8 @@ export const estimate = (
       const withKeys = extrapolate(counted, limit, room).filter(
         ({ fullInMs }) => at > 0 && (fullInMs < dayMs || intervalsMs[at] === dayMs)
       )
-      return withKeys.length > 0 ? withKeys : extrapolate(withoutKeys, limit, room)
+      const found = withKeys.length > 0 ? withKeys : extrapolate(withoutKeys, limit, room)
+      return found.filter((each) => intervalsMs[at] === dayMs || !isAverted(history, each, room))
     })
   })
   // Without a warning to give, the longest series is the best evidence.
@@ -84,6 +86,20 @@ export const estimate = (
   return forecast
 }
 
+const totalOf = ({ collections }: Sample, limit: Limit) =>
+  Array.from(collections.values()).reduce((sum, each) => sum + each[limit], 0)
+
+/** Whether hours of this growth were deleted within the last day, and a daily repeat of that comes in time. */
+const isAverted = (history: History, { fullInMs, limit }: Forecast, room: number) => {
+  const latest = history[0]!.at(-1)!
+  const samples = [...history[intervalsMs.indexOf(hoursMs)]!, latest]
+  const growth = (room / fullInMs) * hoursMs
+  const after = samples.findLast(
+    (sample, at) => at > 0 && totalOf(samples[at - 1]!, limit) - totalOf(sample, limit) >= growth
+  )
+  return after !== undefined && after.atMs + dayMs < latest.atMs + fullInMs
+}
+
 const without = (series: ReadonlyArray<Sample>, isLeftOut: (name: string) => boolean) =>
   series.map(({ atMs, collections }) => ({
     atMs,
@@ -91,9 +107,8 @@ const without = (series: ReadonlyArray<Sample>, isLeftOut: (name: string) => boo
   }))
 
 const extrapolate = (series: ReadonlyArray<Sample>, limit: Limit, room: number) => {
-  const totalOf = ({ collections }: Sample) =>
-    Array.from(collections.values()).reduce((sum, each) => sum + each[limit], 0)
-  const rateOf = (from: Sample, to: Sample) => (totalOf(to) - totalOf(from)) / (to.atMs - from.atMs)
+  const rateOf = (from: Sample, to: Sample) =>
+    (totalOf(to, limit) - totalOf(from, limit)) / (to.atMs - from.atMs)
   const [first, last] = [series[0]!, series.at(-1)!]
   const rates = series.slice(1).map((sample, at) => rateOf(series[at]!, sample))
   const rate = Math.min(median(rates), rateOf(first, last))
