@@ -32,8 +32,9 @@ export class CloudUnreachable extends Schema.TaggedError<CloudUnreachable>()("Cl
 }
 
 /**
- * The connection to `node` broke after the request was sent, and the client could not safely retry. The call
- * may or may not have run. If `idempotencyKey` is set, a retry with that key takes effect only once.
+ * The connection to `node` broke after the request was sent, or the node could not finish it and says `why`. The
+ * client could not safely retry. The call may or may not have run. If `idempotencyKey` is set, a retry with that
+ * key takes effect only once.
  *
  * If two nodes were lost during the same call, `before` names the first one. The client then does not try a
  * third node, because the call itself may be crashing them.
@@ -45,11 +46,13 @@ export class UnknownOutcome extends Schema.TaggedError<UnknownOutcome>()("Unknow
   service: Schema.String,
   node: Schema.String,
   before: Schema.optionalKey(Schema.String),
+  why: Schema.optionalKey(Schema.String),
   idempotencyKey: Schema.optionalKey(Schema.String)
 }) {
   override get message() {
-    const { before, node, service } = this
+    const { before, node, service, why } = this
     const what = `outcome of ${service} unknown`
+    if (why !== undefined) return `${what}: ${node} could not finish the request (${why})`
     return before === undefined
       ? `${what}: ${node} was lost after the request was sent`
       : `${what}: first ${before}, then ${node} was lost after the request was sent. The call may be crashing the nodes: check their logs before you retry`

@@ -10,6 +10,7 @@ import * as Predicate from "effect/Predicate"
 import { shownToCaller } from "./RequestContext.ts"
 
 const textByCode = new Map([
+  ["ClusterStorageFull", "the storage for jobs and workflows is full"],
   ["CollectionFull", "a collection is full"],
   ["CursorInvalid", "the cursor does not belong to this query; read from the start"],
   ["DatabaseFull", "the database is full"],
@@ -26,6 +27,10 @@ const textByCode = new Map([
 const mixed = new Set(["FilterError", "InvalidCommand", "InvalidQuery"])
 const aboutValue =
   /an id is|at most \d+ (?:bytes|values|characters|clauses)|half of a character|a field name|finite|\d levels|beyond 2|whole number|segment|no field (?:is named|has a name)/
+
+/** Whether a code or a reason says that there is no room, so that the same call may succeed later. */
+export const isLackOfRoom = (reason = ""): boolean =>
+  /^(?:ClusterStorage|Collection|Database)Full\b/.test(reason)
 
 /** For the `shownToCaller` of a defect. */
 export const reasonFor = (code: string): string => `${code}: ${textByCode.get(code)}`

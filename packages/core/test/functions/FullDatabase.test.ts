@@ -104,3 +104,27 @@ test(
   },
   { databaseLimits: { maxDocuments: 20 } }
 )
+
+const Small = Collection.make("small", { document, documentsMax: 1 })
+
+for (const size of [1, 3])
+  onPostgres(test)(
+    `[FN70] with ${size} nodes, a key that was refused for lack of room works once there is room`,
+    function* (cloud) {
+      const small = cloud.client.collection(Small)
+      yield* Effect.andThen(small.create, small.add({ _id: "first", text }))
+      const add = bodyOf(Effect.as(items.add(item("a")), "added"))
+      const addSmall = bodyOf(Effect.as(db(Small).add({ text }), "added"))
+      const deliver = Effect.all([
+        cloud.run(add, { idempotencyKey: "a" }),
+        cloud.run(addSmall, { idempotencyKey: "b" })
+      ])
+      yield* fill(cloud)
+      assert.deepEqual(yield* deliver, ["ServiceFailed", "ServiceFailed"])
+      yield* Effect.andThen(cloud.stored.deleteAll({}), small.delete("first"))
+      assert.deepEqual(yield* deliver, ["added", "added"])
+      yield* fill(cloud)
+      assert.deepEqual(yield* deliver, ["added", "added"])
+    },
+    { size, databaseLimits: { maxDocuments: 20 } }
+  )

@@ -7,6 +7,7 @@
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
+import * as Struct from "effect/Struct"
 import type * as Fiber from "effect/Fiber"
 import * as Scheduler from "effect/Scheduler"
 import type { Written } from "@distri/store/command/Result"
@@ -239,7 +240,7 @@ const clientClosedExit = Exit.fail(new CloudUnreachable({ service, tried: [] }))
 /** Puts the idempotency key of one write into an error of its batch. */
 const withKey = (error: Failure, idempotencyKey: string): Failure => {
   if (error._tag === "UnknownOutcome")
-    return new UnknownOutcome({ service: error.service, node: error.node, idempotencyKey })
+    return new UnknownOutcome({ ...Struct.pick(error, ["service", "node", "why"]), idempotencyKey })
   if (error._tag === "DeadlineExceeded")
     return new DeadlineExceeded({
       service: error.service,

@@ -8,6 +8,7 @@ import { noRoom } from "../internal/meter.ts"
 import { canAppend, canCommit, isLarge } from "../transaction/batch.ts"
 import type { Transaction } from "../transaction/Transaction.ts"
 import type { Call } from "./call.ts"
+import { lacksRoom } from "./commit.ts"
 import { keyOfRead } from "./hotKeys.ts"
 import * as Outcomes from "./outcomes.ts"
 import type { Facts } from "./pure/EndPolicy.ts"
@@ -61,6 +62,9 @@ export class EndedRun implements Facts {
   }
   get lacksMemory() {
     return this.tx.overloaded === noRoom
+  }
+  get lacksRoom() {
+    return lacksRoom(this.#call, this.exit)
   }
   get isOverloaded() {
     return this.tx.overloaded !== undefined

@@ -3,6 +3,7 @@
  *
  * A fault of the cloud sends the caller to another node, which continues under the same key (FN5).
  */
+import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
@@ -16,6 +17,7 @@ import {
   leaseMaxMs
 } from "../../database/protocol/internal/transaction/protocol.ts"
 import { WrappedRpcError } from "../../rpc/Endpoint.ts"
+import { isLackOfRoom, reasonOf } from "../../rpc/refusedValues.ts"
 import { CurrentRequest, redirect } from "../../rpc/RequestContext.ts"
 import { DeadlineExceeded } from "../../rpc/RpcError.ts"
 import { isFault } from "../internal/isFault.ts"
@@ -42,8 +44,26 @@ export const commit = (
   })
 }
 
-export const commitDefect = (round: Round, error: unknown): ReplyOrRetry =>
-  commit(round, Outcomes.ofDefect(Exit.die(error)))
+export const commitDefect = (round: Round, error: unknown): ReplyOrRetry => {
+  const exit = Exit.die(error)
+  return lacksRoom(round.call, exit)
+    ? reportFull(round.call, exit)
+    : commit(round, Outcomes.ofDefect(exit))
+}
+
+/** Whether the call leaves its key unused, for a repeat once there is room (FN70). The key of a slot is not repeated. */
+export const lacksRoom = ({ id }: Call, exit: Exit.Exit<unknown, unknown>): boolean =>
+  Exit.isFailure(exit) &&
+  id.place.seq === 0 &&
+  Cause.hasDies(exit.cause) &&
+  isLackOfRoom(reasonOf(Cause.squash(exit.cause)))
+
+/** No commit checks that the key has no outcome, or stops an earlier commit of this call. */
+export const reportFull = (call: Call, exit: Exit.Exit<unknown, unknown>): ReplyOrRetry => {
+  const { isCurrent, mayCommitLate } = call.retries
+  if (!isCurrent) return Effect.andThen(catchUp(call), retry(call, "stale"))
+  return mayCommitLate ? redirect("no room for the write", { started: true }) : Effect.succeed(exit)
+}
 
 /** Its own, after its fence if it has one (`fence.ts`). */
 export const toMutations = (round: Round, outcome: Outcomes.Outcome, tx?: Recorded) => {

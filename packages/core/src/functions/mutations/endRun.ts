@@ -13,7 +13,15 @@ import * as Limits from "../internal/limits.ts"
 import { noRoom } from "../internal/meter.ts"
 import { createMissingCollections, toSerialCommit, withoutReads } from "../transaction/batch.ts"
 import type { Call, ReplyOrRetry, Round } from "./call.ts"
-import { catchUp, commit, commitDefect, onFault, timeoutOf, toMutations } from "./commit.ts"
+import {
+  catchUp,
+  commit,
+  commitDefect,
+  onFault,
+  reportFull,
+  timeoutOf,
+  toMutations
+} from "./commit.ts"
 import type { EndedRun } from "./EndedRun.ts"
 import { decide } from "./pure/EndPolicy.ts"
 import { retry } from "./retries.ts"
@@ -73,6 +81,8 @@ export const endOptimistic = (round: Round, state: State, run: EndedRun): ReplyO
       return retryAfter(round, createMissingCollections(tx, node.documents))
     case "ReportOverload":
       return onFault(call, tx.overloaded!)!
+    case "ReportFull":
+      return reportFull(call, exit)
     case "Redirect": {
       const { reason, started } = run.redirect!
       return redirect(reason, { started: started || retries.mayCommitLate })

@@ -14,6 +14,7 @@ const ordinary: Facts = {
   loadingRuns: 0,
   wasStopped: false,
   lacksMemory: false,
+  lacksRoom: false,
   isOverloaded: false,
   isRedirected: false,
   hasSessionEnded: false,
@@ -58,6 +59,7 @@ const rows: { readonly [P in Path]: ReadonlyArray<readonly [string, Partial<Fact
     ["such a run that no serial entry takes", { ...overtaken, canAppend: false }, "LeaveSerial"],
     ["a redirect", { ...abandoned, ...overtaken }, "LeaveSerial"],
     ["an ended session", loggedOut, "LeaveSerial"],
+    ["a lack of room", { ...failed, lacksRoom: true }, "LeaveSerial"],
     ["missing defaults", { lacksDefaults: true }, "LeaveSerial"],
     ["an outcome that is too large", tooLarge, "LeaveSerial"]
   ],
@@ -68,6 +70,7 @@ const rows: { readonly [P in Path]: ReadonlyArray<readonly [string, Partial<Fact
     ["a run that was stopped", { ...abandoned, wasStopped: true, lacksMemory: true }, "JoinGroup"],
     ["a lack of memory", { ...abandoned, isOverloaded: true, lacksMemory: true }, "AwaitMemory"],
     ["another overload", { ...abandoned, isOverloaded: true }, "ReportOverload"],
+    ["a lack of room", { ...failed, lacksRoom: true }, "ReportFull"],
     ["a redirect", { ...abandoned, lacksDefaults: true }, "Redirect"],
     ["an ended session", { ...loggedOut, lacksDefaults: true }, "CatchUp"],
     ["an ended session, again", { ...loggedOut, hadSessionEnded: true }, "RejectSession"],

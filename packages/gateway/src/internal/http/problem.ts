@@ -93,7 +93,7 @@ const tagsByStatus = {
     "Unavailable"
   ],
   504: ["Ambiguous", "DeadlineExceeded", "Stale", "UnknownOutcome"],
-  507: ["CollectionFull", "DatabaseFull"]
+  507: ["ClusterStorageFull", "CollectionFull", "DatabaseFull"]
 }
 
 const statusByTag = new Map(

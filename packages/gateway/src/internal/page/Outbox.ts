@@ -6,6 +6,7 @@
  * or lost follower is sent again when an earlier call has ended.
  */
 import { UnknownOutcome } from "@distri/core/client/CallError"
+import { isLackOfRoom } from "@distri/core/rpc/refusedValues"
 import type { Countdown } from "@distri/core/client/timeouts"
 import type { Position } from "@distri/core/rpc/Position"
 import * as Deferred from "effect/Deferred"
@@ -88,4 +89,5 @@ export class Outbox {
 }
 
 /** Such an error says nothing of an earlier attempt, which may have taken effect. */
-const isOfAttempt = (error: unknown) => isCallError(error) && error._tag !== "ServiceFailed"
+const isOfAttempt = (error: unknown) =>
+  isCallError(error) && (error._tag !== "ServiceFailed" || isLackOfRoom(error.code))

@@ -26,6 +26,8 @@ export interface Facts {
   readonly wasStopped: boolean
   /** The node had no memory for the run's documents. */
   readonly lacksMemory: boolean
+  /** A collection, the database or the storage for jobs is full, and the caller may repeat the key. */
+  readonly lacksRoom: boolean
   readonly isOverloaded: boolean
   /** The handler or a fault sends the caller to another node. */
   readonly isRedirected: boolean
@@ -89,6 +91,7 @@ export type OptimisticStep =
   | "CreateCollections"
   // These steps end the call without storing an outcome.
   | "ReportOverload"
+  | "ReportFull"
   | "Redirect"
   | "RejectSession"
 
@@ -109,7 +112,7 @@ const tables: { readonly [P in Path]: (run: Facts) => Steps[P] } = {
   serial: (run) => {
     if (run.wasStopped) return "TakeTurn"
     if (run.isRedirected || run.hasSessionEnded || run.lacksDefaults) return "LeaveSerial"
-    if (run.isOutcomeTooLarge) return "LeaveSerial"
+    if (run.isOutcomeTooLarge || run.lacksRoom) return "LeaveSerial"
     if (run.hasSucceeded && !run.canAppend) return "LeaveSerial"
     if (run.hasOnlyLoaded && run.wasOvertaken)
       return run.loadingRuns < loadingRunsMax ? "RunFromCache" : "LeaveSerial"
@@ -125,6 +128,7 @@ const tables: { readonly [P in Path]: (run: Facts) => Steps[P] } = {
     if (run.lacksMemory) return "AwaitMemory"
     if (run.isOverloaded) return "ReportOverload"
     if (run.isRedirected) return "Redirect"
+    if (run.lacksRoom) return "ReportFull"
     if (run.hasSessionEnded) return run.hadSessionEnded ? "RejectSession" : "CatchUp"
     if (run.lacksDefaults) return "StoreDefaults"
     // Only now, because a handler that does not return its pages needs no short ones.
