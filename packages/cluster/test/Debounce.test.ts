@@ -154,3 +154,17 @@ simulated("[WF115] [WF116] options that contradict each other are refused", () =
     )
   })
 )
+
+simulated("[WF116] each run that follows a completed one may get a successor too", () =>
+  Effect.gen(function* () {
+    const { mutate, runs, values } = yield* startSaves(() => Effect.sleep("2 seconds"))
+    for (const [at, value] of ["a", "b", "c"].entries()) {
+      yield* mutate(Saves.offer(value, debounced))
+      yield* Effect.timeout(
+        until(() => runs.length > at),
+        "10 seconds"
+      )
+    }
+    assert.deepEqual(values(), ["a", "b", "c"])
+  })
+)

@@ -68,6 +68,43 @@ for (const [name, write, seconds, Jobs = Once] of writers)
     })
   )
 
+for (const [name, write] of writers.filter(([name]) => name !== "the client"))
+  simulated(`[FL5] a job that waits in ${name} leaves its worker to the job that makes room`, () =>
+    Effect.gen(function* () {
+      const { deploy, run } = yield* makeCloud({ maxBytes: 100_000 })
+      const isFull = Latch.makeUnsafe()
+      const started: Array<string> = []
+      const purge = transact(() => Effect.asVoid(db(Notes).delete("ballast")))
+      const work = (job: string) =>
+        Effect.andThen(isFull.await, () => (started.push(job), job === "add" ? write : purge))
+      yield* deploy(Twice.consume(work) as never)
+      for (const job of ["add", "purge"]) yield* run(Twice.offer(job))
+      yield* (yield* run(Client)).collection(Notes).add(ballast)
+      yield* Effect.andThen(isFull.open, Effect.sleep("20 seconds"))
+      assert.deepEqual(started, ["add", "purge", "add"])
+      assert.deepEqual(yield* run(written), ["later"])
+    })
+  )
+
+simulated("[WF51] completed debounced jobs make room", () =>
+  Effect.gen(function* () {
+    const { deploy, run } = yield* makeCloud({ options: { bytesMax: 10_000 } })
+    let runs = 0
+    const edit = Once.consume((id) =>
+      transact(() => Effect.asVoid(Twice.offer(id, { id, debounce: { wait: 10 } })))
+    )
+    yield* deploy(
+      Layer.merge(
+        edit,
+        Twice.consume(() => Effect.sync(() => runs++))
+      ) as never
+    )
+    for (let page = 0; page < 60; page++)
+      yield* Effect.andThen(run(Once.offer(`${page}`)), Effect.sleep(200))
+    assert.equal(runs, 60)
+  })
+)
+
 simulated("[FL5] a full database does not repeat a handler beyond its attempts", () =>
   Effect.gen(function* () {
     const { deploy, run } = yield* makeCloud({ maxBytes: 100_000 })

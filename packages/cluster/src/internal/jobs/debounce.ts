@@ -63,7 +63,7 @@ export const succession = (_id: string): SingleOperation => ({
   // In `$and`, so that the search goes by id.
   filter: { _id, $and: [{ "next.item": { $exists: true } }, { claim: null }] },
   set: { state: "pending", attempts: 0 },
-  unset: ["receipts", "failedBlock", "cause", "waits"],
+  unset: ["receipts", "failedBlock", "cause", "waits", "isAnonymous"],
   rename: Object.fromEntries(
     [...carried, "at", "deadline"].map((field) => [`next.${field}`, field])
   )

@@ -15,7 +15,7 @@ export class StillFull extends Error {}
 
 const isFull = ({ usage }: Database["Service"]) => usage?.().isFull === true
 
-/** False if another cloud has refused the write, or if an idempotency key repeats an old refusal. */
+/** False if another cloud has refused the write, or if there is room by now. */
 export const lacksRoom = (database: Database["Service"], cause: Cause.Cause<unknown>): boolean =>
   isDatabaseFull(cause) && isFull(database)
 

@@ -77,7 +77,9 @@ const outcomeUpdate = Effect.fnUntraced(function* (
     return {
       set: {
         state: "completed",
-        item: JSON.stringify({ id, digest: job.isAnonymous ? undefined : digestOf(job.item) })
+        item: JSON.stringify({ id, digest: job.isAnonymous ? undefined : digestOf(job.item) }),
+        // A debounced id drops no later offer, so the job may go when space is short (WF51).
+        ...(job.deadline && { isAnonymous: true })
       },
       unset: [
         "waits",

@@ -24,6 +24,7 @@ import { hasLimits, type Policy } from "./policy.ts"
 import { dateOf } from "../storage/envelopes.ts"
 import { writeAll } from "../storage/inMutation.ts"
 import { commitFenced } from "../transact/checkpoint.ts"
+import { HasLaterAttempt } from "../transact/commit.ts"
 import { fenceOfJob } from "./receipts.ts"
 import { Blocks } from "../transact/work.ts"
 import { type ClaimedJob, CurrentJob, JobLost } from "../storage/currentWork.ts"
@@ -47,6 +48,7 @@ export interface Options extends ConsumeOptions {
 const grace = "5 seconds"
 /** Each worker is a fiber, also while it is idle. */
 const defaultWorkersMax = 1000
+const defaultMaxAttempts = 10
 
 export const startWorkers = Effect.fnUntraced(function* (
   definition: Definition,
@@ -56,7 +58,7 @@ export const startWorkers = Effect.fnUntraced(function* (
   const { name, policy } = definition
   const concurrency = given ?? Math.min(policy.limits.running ?? 1, defaultWorkersMax)
   yield* reserve("consumers of queues", name)
-  const maxAttempts = yield* attemptsOf(definition)
+  const maxAttempts = (yield* attemptsOf(definition)) ?? defaultMaxAttempts
   const queue = yield* PersistedQueue.make({ ...definition, maxAttempts })
   // A program may give the consumer a store of its own.
   const node = Option.getOrUndefined(yield* Effect.serviceOption(Blocks))
@@ -78,7 +80,11 @@ export const startWorkers = Effect.fnUntraced(function* (
     Effect.flatMap(CurrentJob, (job) => {
       if (job && node && mustWait(node.database, job)) return Effect.fail(new StillFull())
       const info = infoOf(id, attempts, job)
-      const handling = attemptOf(who, () => handler(value, info), job?.occurrence?.schedule ?? id)
+      const handling = Effect.provideService(
+        attemptOf(who, () => handler(value, info), job?.occurrence?.schedule ?? id),
+        HasLaterAttempt,
+        attempts < maxAttempts
+      )
       const running = job && hasLimits(policy) ? watched(definition, job, handling) : handling
       const ended = holds?.ended
       // A move may have caused the failure, by refusing a write or the renewal of the lease.

@@ -11,6 +11,7 @@ import * as WriteHold from "@distri/core/database/node/writeHold"
 import { logFull } from "@distri/core/rpc/databaseFull"
 import type { SingleOperation } from "@distri/store/command/Command"
 import * as Cause from "effect/Cause"
+import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
@@ -41,6 +42,11 @@ const pauseMsAfter = (tries: number) => Math.min(100 * 2 ** tries, 2000)
 /** About five seconds, and then five minutes. */
 const [triesBeforeWarning, triesPerWarning] = [6, 150]
 
+/** Whether the work has a later attempt. It then gives up its worker, whose next job may be what makes room (FL5). */
+export const HasLaterAttempt = Context.Reference<boolean>("@distri/cluster/HasLaterAttempt", {
+  defaultValue: () => false
+})
+
 /** Returns the text of the block's result or error. `body` is `run` of `block.ts`. */
 export const commitOnce = Effect.fnUntraced(function* (
   run: Run,
@@ -52,6 +58,8 @@ export const commitOnce = Effect.fnUntraced(function* (
   let hasLackedRoom = false
   const waitAfter = Effect.fnUntraced(function* (obstacle: Error) {
     tries += 1
+    if (tries >= triesBeforeWarning && hasTag(obstacle, roomErrors) && (yield* HasLaterAttempt))
+      return yield* Effect.die(obstacle)
     if (Predicate.isTagged(obstacle, "DatabaseFull")) {
       hasLackedRoom = true
       yield* logFull(name, `${name} waits, and tries again`)
@@ -112,7 +120,8 @@ const tryOnce = (run: Run, name: string, receipt: Receipt, body: Effect.Effect<s
 }
 
 const refusals = ["ConditionFailed", "DocumentNotFound", "DuplicateKey", "RevisionMismatch"]
-const obstacles = ["NotCommitted", "DatabaseFull", "ClusterStorageFull"]
+const roomErrors = ["DatabaseFull", "ClusterStorageFull"]
+const obstacles = ["NotCommitted", ...roomErrors]
 
 const hasTag = (error: unknown, tags: ReadonlyArray<string>): error is Error =>
   tags.some((tag) => Predicate.isTagged(error, tag))
