@@ -2,11 +2,13 @@
 // @module-tag long
 import { Client, Database, ListSchedules, SteerSchedule } from "@distri/core"
 import { assert, it } from "@effect/vitest"
-import { Array, Clock, DateTime, Effect, Latch, Layer, Option, Schema } from "effect"
+import { Array, Clock, DateTime, Effect, Latch, Layer, Option, Schedule, Schema } from "effect"
+import { vi } from "vitest"
 import { simulated } from "../../harness/simulated.ts"
 import { Queue, transact } from "../src/index.ts"
-import { timesOf } from "../src/internal/jobs/timing.ts"
-import { Schedules } from "../src/internal/storage/collections.ts"
+import { step } from "../src/internal/jobs/pure/Occurrence.ts"
+import { dueAt, timesOf, timingOf } from "../src/internal/jobs/timing.ts"
+import { type Schedule as Stored, Schedules } from "../src/internal/storage/collections.ts"
 import { dateOf, hashOf } from "../src/internal/storage/envelopes.ts"
 import { makeCloud } from "./runners.ts"
 import { start, until } from "./withMutations.ts"
@@ -32,6 +34,11 @@ it.each([
   ["30 2,3 * * *", "Europe/Berlin", "03-29T00:00", "03-29T01:30 03-30T00:30"],
   ["30 3 * * *", "Europe/Berlin", "03-29T01:00", "03-29T01:30 03-30T01:30"],
   ["10,20 2 * * *", "Australia/Lord_Howe", "10-03T12:00", "10-03T15:40 10-03T15:50 10-04T15:10"],
+  ["15,40 2 * * *", "Australia/Lord_Howe", "10-03T12:00", "10-03T15:40 10-03T15:45 10-04T15:15"],
+  ["50 2,3 * * *", "Pacific/Chatham", "09-26T12:00", "09-26T14:05 09-27T13:05"],
+  ["46,55 2,3 * * *", "Pacific/Chatham", "09-26T12:00", "09-26T14:01 09-26T14:10 09-27T13:01"],
+  ["30 2,3 * * *", "Antarctica/Troll", "03-28T12:00", "03-29T01:30 03-29T02:30 03-30T00:30"],
+  ["0 6 * * *", "GMT+01:00", "03-28T12:00", "03-29T05:00"],
   ["30 2 * * *", "Europe/Berlin", "10-24T12:00", "10-25T00:30 10-26T01:30"],
   ["15 0-23 * * 0", "Europe/Berlin", "10-25T00:00", "10-25T00:15 10-25T01:15 10-25T02:15"]
 ])("[WF112] when the clocks change: %s in %s from %s", (cron, zone, from, expected) => {
@@ -42,6 +49,86 @@ it.each([
       .slice(5, 16)
   assert.equal(expected.split(" ").map(next).join(" "), expected)
 })
+
+it.each([
+  ["0 9 * * *", "Etc/GMT-1", "UTC", "01-13T09:00"],
+  ["0 9 * * *", "UTC", "Etc/GMT-1", "01-13T08:00"],
+  ["0 9,10 * * *", "Etc/GMT-1", "UTC", "01-12T10:00"],
+  ["0 * * * *", "Etc/GMT-1", "UTC", "01-12T08:00"]
+])("[WF111] %s runs once if the rules of %s become those of %s", (cron, before, zone, expected) => {
+  const old = { cron, zone: before }
+  const dueMs = timesOf(old).after(DateTime.makeUnsafe("2027-01-12T06:30Z").epochMilliseconds)
+  const due = { ...dueAt(old, dueMs), dueMs, nowMs: dueMs, isPreviousOpen: false }
+  const { nextMs } = step(timesOf({ cron, zone }), { ...due, catchUp: "once", overlap: "skip" })
+  assert.equal(dateOf(nextMs).toISOString().slice(5, 16), expected)
+})
+
+simulated("[WF111] a schedule stores the local time of its next occurrence, if it has one", () =>
+  Effect.gen(function* () {
+    const { documents, mutate, runs } = yield* startWith()
+    const offsetMs = Effect.map(
+      documents.read({ collection: Schedules.collection }),
+      ({ found }) => {
+        const { at, localMs } = found[0]!.document as Stored
+        return localMs && localMs - at.getTime()
+      }
+    )
+    yield* mutate(Ticks.schedule("a", "a", { cron: "* * 1-23 * * *", zone: "+05:00" }))
+    assert.equal(yield* offsetMs, 5 * 3_600_000)
+    yield* until(() => runs.length > 1)
+    assert.equal(yield* offsetMs, 5 * 3_600_000)
+    yield* mutate(Ticks.schedule("a", "a", everySecond))
+    assert.isUndefined(yield* offsetMs)
+  })
+)
+
+const firstTimeIn = (zone: string) =>
+  Effect.map(timingOf({ cron: "0 6 * * *", zone }, ""), (timing) => timesOf(timing).after(0))
+
+it.effect("[WF110] all spellings of a time zone share one formatter", () =>
+  Effect.gen(function* () {
+    const first = yield* firstTimeIn("Asia/Kolkata")
+    const formatters = vi.spyOn(Intl, "DateTimeFormat")
+    yield* Effect.addFinalizer(() => Effect.sync(() => formatters.mockRestore()))
+    for (const zone of ["ASIA/Kolkata", "asia/kolkatA"])
+      assert.equal(yield* firstTimeIn(zone), first)
+    assert.isEmpty(formatters.mock.calls)
+  })
+)
+
+simulated.each([
+  ["replaces a failing job", Effect.void, ["wrong", "right"]],
+  ["waits for a job that has committed a block", transact(() => Effect.void), ["wrong"]]
+] as const)("[WF111] after an upsert, the next occurrence %s", ([, block, expected]) =>
+  Effect.gen(function* () {
+    const Calls = Queue.make("calls", Schema.String, { retrySchedule: Schedule.spaced("1 hour") })
+    const called = new Set<string>()
+    const worker = Calls.consume(function* (address) {
+      called.add(address)
+      yield* block as Effect.Effect<void>
+      if (address === "wrong") return yield* Effect.fail("status 404")
+    })
+    const { mutate } = yield* start(() => Effect.void, worker)
+    for (const address of ["wrong", "right"])
+      yield* Effect.andThen(mutate(Calls.schedule("a", address, everySecond)), Effect.sleep(3000))
+    assert.deepEqual([...called], [...expected])
+  })
+)
+
+simulated("[WF112] a schedule that is created again does not overlap its running job", () =>
+  Effect.gen(function* () {
+    const [started, mayEnd] = [[] as Array<string>, Latch.makeUnsafe()]
+    const work = (value: string) => Effect.suspend(() => (started.push(value), mayEnd.await))
+    const { mutate } = yield* start(() => Effect.void, Ticks.consume(work, { concurrency: 4 }))
+    yield* Effect.andThen(mutate(Ticks.schedule("a", "a1", everySecond)), Effect.sleep(2000))
+    yield* mutate(Ticks.unschedule("a"))
+    yield* mutate(Effect.forEach(["a", "b"], (id) => Ticks.schedule(id, `${id}2`, everySecond)))
+    yield* Effect.sleep(3000)
+    assert.deepEqual(started, ["a1", "b2"])
+    yield* Effect.andThen(mayEnd.open, Effect.sleep(2000))
+    assert.include(started, "a2")
+  })
+)
 
 simulated("[WF111] a payload that fits no job is refused, or pauses only its own schedule", () =>
   Effect.gen(function* () {

@@ -163,6 +163,7 @@ simulated(
         [{ cron: "0 0 30 2 *", zone: "Europe/Berlin" }, /^cron: .*no year has that day/],
         [{ cron: "0 6 * * *", zone: "Europe/Berln" }, /^zone: "Europe\/Berln" is not a time zone/],
         [{ cron: "0 6 * * *" }, /^zone: /],
+        [{ cron: "@daily", zone: "x".repeat(100_000) }, /^zone: .* at most 64 characters/],
         [{ every: "5 minuts" }, /^every: /],
         [{ every: 60 }, /^every: the interval must be from "1 second"/]
       ] as const

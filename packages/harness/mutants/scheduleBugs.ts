@@ -21,13 +21,9 @@ export const scheduleBugs = {
     ]
   ),
   /** An upsert computes the next time anew, although an occurrence is due. */
-  upsertPassesDue: bug("WF110", [
-    `${jobs}/schedules.ts`,
-    "keepsTime ? stored.at",
-    "false ? stored.at"
-  ]),
+  upsertPassesDue: bug("WF110", [`${jobs}/schedules.ts`, "keepsTime ? { at", "false ? { at"]),
   /** An hourly schedule pauses in the hour that is repeated in autumn. */
-  repeatedHourLeftOut: bug("WF112", [`${jobs}/timing.ts`, "cron.hours.size % 24 === 0", "false"]),
+  repeatedHourLeftOut: bug("WF112", [`${jobs}/timing.ts`, "hours.size % 24 === 0", "false"]),
   /** An offer during a run is forgotten. */
   successorDropped: bug("WF116", [
     `${jobs}/debounce.ts`,

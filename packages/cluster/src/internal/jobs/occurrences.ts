@@ -22,8 +22,8 @@ import { noRoom } from "./fullDatabase.ts"
 import type { Offer, OperationsOfOffer } from "./offers.ts"
 import * as Occurrence from "./pure/Occurrence.ts"
 import { elementOf, lastJobOf, offerOf } from "./schedules.ts"
-import { itemOf } from "./stored.ts"
-import { timesOf } from "./timing.ts"
+import { earliestFirst, hashOfQueue, itemOf } from "./stored.ts"
+import { dueAt, timesOf } from "./timing.ts"
 
 const { collection } = Schedules
 const skippedQuietlyMax = 3
@@ -45,6 +45,31 @@ const readJobs = Effect.fnUntraced(function* (
   )
 })
 
+/** The `at` of a running job is the end of its lease, and that of a failed attempt is its retry. */
+const begunWithinMs = 10 * 60_000
+
+const isNew = ({ lastAt, overlap }: Schedule) => lastAt === undefined && overlap === "skip"
+
+/** A schedule that was deleted and created again takes over the job that had begun before (WF112). */
+const withBegunJobs = Effect.fnUntraced(function* (
+  { documents }: Database["Service"],
+  due: ReadonlyArray<Schedule>,
+  nowMs: number
+) {
+  const at = { $gt: dateOf(nowMs), $lte: dateOf(nowMs + begunWithinMs) }
+  const begun = new Map<string, Date>()
+  for (const name of new Set(due.filter(isNew).map(({ name }) => name))) {
+    const filter = { state: "pending", queue: hashOfQueue(name), at, occurrence: { $exists: true } }
+    const query = { collection: Jobs.collection, filter, sort: earliestFirst }
+    const { found } = yield* documents.read(query, { ...fromLocalReplica, limit: 1000 })
+    for (const { occurrence } of found.map(({ document }) => document as Job))
+      begun.set(hashOf(name, occurrence!.schedule), occurrence!.at)
+  }
+  return due.map((each) =>
+    isNew(each) && begun.has(each._id) ? { ...each, lastAt: begun.get(each._id)! } : each
+  )
+})
+
 interface Plan {
   readonly schedule: Schedule
   /** Undefined if this node cannot compute the times. */
@@ -54,9 +79,12 @@ interface Plan {
   readonly outdated?: Job | undefined
 }
 
-/** No worker can read the job, and its schedule has got another payload since. It would block all later occurrences. */
+/**
+ * The job has failed an attempt, or no worker can read it, and its schedule has got another payload since. It would
+ * block the later occurrences. A job that has committed a block must finish its work, if it can.
+ */
 const isOutdated = (job: Job, schedule: Schedule) =>
-  job.waits !== undefined &&
+  (job.waits !== undefined || (job.cause !== undefined && job.receipts === undefined)) &&
   job.cause !== noRoom &&
   job.claim === undefined &&
   !Equal.equals(itemOf(job).element, elementOf(schedule))
@@ -86,9 +114,10 @@ const planOf = (schedule: Schedule, previous: Job | undefined, nowMs: number): P
 /** Returns for each schedule whether this runner has advanced it. */
 export const fire = Effect.fnUntraced(function* (
   parts: Parts,
-  due: ReadonlyArray<Schedule>,
+  schedules: ReadonlyArray<Schedule>,
   nowMs: number
 ) {
+  const due = yield* withBegunJobs(parts.database, schedules, nowMs)
   const lastJobs = due.map((schedule) =>
     schedule.overlap === "skip" ? lastJobOf(schedule) : undefined
   )
@@ -135,7 +164,7 @@ const advance = Effect.fnUntraced(function* (
     return yield* pause(
       `a node cannot compute the times of ${JSON.stringify(schedule.timing)}, and may need a newer runtime`
     )
-  const at = dateOf(step.nextMs)
+  const next = dueAt(schedule.timing, step.nextMs)
   if (offer === undefined) {
     if (schedule.skipped === skippedQuietlyMax)
       database.host!.warn(
@@ -144,10 +173,10 @@ const advance = Effect.fnUntraced(function* (
         () =>
           `${subject()} keeps skipping occurrences, because its latest job has not ended; see distri queues list ${schedule.name}`
       )
-    return yield* update({ set: { at }, inc: { skipped: 1 } })
+    return yield* update({ set: { ...next, lastAt: schedule.lastAt! }, inc: { skipped: 1 } })
   }
   const changes = {
-    set: { at, lastAt: offer.occurrence!.at },
+    set: { ...next, lastAt: offer.occurrence!.at },
     unset: ["skipped", ...(offer.history ? ["history"] : [])]
   }
   const deletions: ReadonlyArray<SingleOperation> = outdated
@@ -156,7 +185,7 @@ const advance = Effect.fnUntraced(function* (
           _tag: "DeleteDocument",
           collection: Jobs.collection,
           id: outdated._id,
-          if: { claim: null }
+          if: { claim: null, attempts: outdated.attempts }
         }
       ]
     : []

@@ -20,7 +20,7 @@ import type { ScheduleInfo, ScheduleOptions, ScheduleQuery } from "./options.ts"
 import type { Policy } from "./policy.ts"
 import { runnerOfMutation } from "./runners.ts"
 import { dueIn, historyOf, itemOf } from "./stored.ts"
-import { timesOf, timingOf } from "./timing.ts"
+import { dueAt, timesOf, timingOf } from "./timing.ts"
 
 const { collection } = Schedules
 
@@ -32,7 +32,15 @@ export interface Definition {
 
 export type Action = "pause" | "resume" | "delete"
 
-const stateFields = ["isPaused", "pausedBecause", "at", "lastAt", "skipped", "history"] as const
+const stateFields = [
+  "isPaused",
+  "pausedBecause",
+  "at",
+  "localMs",
+  "lastAt",
+  "skipped",
+  "history"
+] as const
 
 type Declared = Omit<Schedule, (typeof stateFields)[number]>
 
@@ -101,7 +109,7 @@ export const afterCrashes = (job: Job): ReadonlyArray<SingleOperation> => {
 
 /** Never the time of an earlier job, even if this node's clock is behind. */
 const nextAt = (timing: Schedule["timing"], nowMs: number, lastAt?: Date) =>
-  dateOf(timesOf(timing).after(Math.max(nowMs, lastAt?.getTime() ?? 0)))
+  dueAt(timing, timesOf(timing).after(Math.max(nowMs, lastAt?.getTime() ?? 0)))
 
 /** The writes of an action. There are none if it changes nothing. */
 export const writesOf = (
@@ -113,7 +121,7 @@ export const writesOf = (
   if (action === "delete") return [{ _tag: "DeleteDocument", ...place }, withdrawalOf([stored])]
   if (stored.isPaused === (action === "pause")) return []
   const set = stored.isPaused
-    ? { isPaused: false, at: nextAt(stored.timing, nowMs, stored.lastAt) }
+    ? { isPaused: false, ...nextAt(stored.timing, nowMs, stored.lastAt) }
     : { isPaused: true }
   return [{ _tag: "UpdateDocument", ...place, set, unset: ["pausedBecause"] }]
 }
@@ -182,12 +190,14 @@ export const upsert = Effect.fnUntraced(function* (
     ...(owner && { ownerCollection: owner.collection.collection, ownerId: owner.id })
   }
   if (stored && Equal.equals(Struct.omit(stored, stateFields), declared)) return false
+  const hasSameTiming = stored && Equal.equals(stored.timing, timing)
   // An occurrence that is due already is not lost to a new timing.
-  const keepsTime = stored && (Equal.equals(stored.timing, timing) || stored.at.getTime() <= nowMs)
+  const keepsTime = stored && (hasSameTiming || stored.at.getTime() <= nowMs)
+  const state = stored && Struct.pick(stored, stateFields)
   const replace = {
-    ...(stored ? Struct.pick(stored, stateFields) : { isPaused: false }),
+    ...(state ? Struct.omit(state, hasSameTiming ? [] : ["localMs"]) : { isPaused: false }),
     ...declared,
-    at: keepsTime ? stored.at : nextAt(timing, nowMs, stored?.lastAt)
+    ...(keepsTime ? { at: stored.at } : nextAt(timing, nowMs, stored?.lastAt))
   }
   // A schedule is refused if its job would be. In a full store, an existing one can still be changed.
   yield* runner.operationsOfOffer(offerOf(declared, replace.at)).pipe(

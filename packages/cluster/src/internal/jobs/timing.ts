@@ -7,6 +7,7 @@ import * as Option from "effect/Option"
 import * as Result from "effect/Result"
 import { InvalidSchedule } from "../../ClusterError.ts"
 import type { Schedule } from "../storage/collections.ts"
+import { dateOf } from "../storage/envelopes.ts"
 import type { ScheduleOptions } from "./options.ts"
 import { interval, type Times } from "./pure/Occurrence.ts"
 
@@ -14,10 +15,15 @@ type Timing = Schedule["timing"]
 
 const [everyMinMs, everyMaxMs] = [1000, 366 * 86_400_000]
 const expressionMaxLength = 256
+const zoneMaxLength = 64
 const cachedMax = 1000
 
 const invalid = (field: InvalidSchedule["field"], message: string) =>
   Effect.fail(new InvalidSchedule({ field, message }))
+
+/** Effect keeps a formatter for each spelling of a name, for ever. It reads an offset only after an upper-case `GMT`. */
+const zoneOf = (zone: string) =>
+  DateTime.zoneFromString(zone.startsWith("GMT") ? zone : zone.toLowerCase())
 
 /** `hash` spreads the schedules that have the same interval. */
 export const timingOf = (
@@ -36,7 +42,9 @@ export const timingOf = (
     return Effect.succeed({ everyMs, offsetMs: Number.parseInt(hash.slice(0, 12), 16) % everyMs })
   }
   const advice = `use "UTC", or a name such as "Europe/Berlin"`
-  if (typeof zone !== "string" || Option.isNone(DateTime.zoneFromString(zone)))
+  if (typeof zone === "string" && zone.length > zoneMaxLength)
+    return invalid("zone", `a time zone has at most ${zoneMaxLength} characters; ${advice}`)
+  if (typeof zone !== "string" || Option.isNone(zoneOf(zone)))
     return invalid("zone", `${JSON.stringify(zone)} is not a time zone; ${advice}`)
   // The runtime takes "BST" for Bangladesh.
   if (/^(?!utc|gmt)[a-z]{3}$/i.test(zone))
@@ -83,6 +91,12 @@ const issueOf = (expression: string): string | undefined => {
   return `the ${name} cannot be ${JSON.stringify(parts[wrong])}; write *, ${values}, an ascending range such as ${range}, a list with commas, or a step such as */2`
 }
 
+/** The fields of a schedule whose next occurrence is at `ms`. */
+export const dueAt = (timing: Timing, ms: number): Pick<Schedule, "at" | "localMs"> => {
+  const localMs = timesOf(timing).localOf?.(ms)
+  return { at: dateOf(ms), ...(localMs !== undefined && { localMs }) }
+}
+
 const cached = new Map<string, Times>()
 
 /** Throws if this node does not know the time zone. */
@@ -91,14 +105,14 @@ export const timesOf = (timing: Timing): Times => {
   const key = `${timing.zone} ${timing.cron}`
   if (cached.has(key)) return cached.get(key)!
   if (cached.size >= cachedMax) cached.clear()
-  const cron = withoutPause(Cron.parseUnsafe(timing.cron, timing.zone))
+  const cron = withoutPause(Cron.parseUnsafe(timing.cron, Option.getOrThrow(zoneOf(timing.zone))))
   // Schedules with one expression are due together, and so ask for the same times.
   let next = { fromMs: Infinity, ms: Infinity }
   let latest = { ms: 0, ofSecond: NaN }
   const times: Times = {
     after: (ms) => {
       if (ms < next.fromMs || ms >= next.ms)
-        next = { fromMs: ms, ms: Math.min(Cron.next(cron, ms).getTime(), nextLeftOut(cron, ms)) }
+        next = { fromMs: ms, ms: Math.min(nextOf(cron, ms), nextLeftOut(cron, ms)) }
       return next.ms
     },
     latest: (ms) => {
@@ -109,10 +123,22 @@ export const timesOf = (timing: Timing): Times => {
         while (times.after(latest.ms) <= ms) latest.ms = times.after(latest.ms)
       }
       return latest.ms
-    }
+    },
+    localOf: (ms) => (isHourly(cron) ? undefined : ms + offsetOf(cron, ms))
   }
   cached.set(key, times)
   return times
+}
+
+const offsetOf = ({ tz }: Cron.Cron, ms: number) =>
+  DateTime.zonedOffset(DateTime.setZone(DateTime.makeUnsafe(ms), Option.getOrThrow(tz)))
+
+/** When the clocks go forward, Effect moves a time that is left out past the real times just after the change. */
+const nextOf = (cron: Cron.Cron, ms: number): number => {
+  let nextMs = Cron.next(cron, ms).getTime()
+  if (offsetOf(cron, nextMs) <= offsetOf(cron, nextMs - shiftMaxMs)) return nextMs
+  for (let earlierMs; (earlierMs = Cron.prev(cron, nextMs).getTime()) > ms;) nextMs = earlierMs
+  return nextMs
 }
 
 /** No zone moves its clocks further. */
@@ -123,20 +149,20 @@ const shiftMaxMs = 2 * 3_600_000
  * them only from before the change, so it would lose all but the first.
  */
 const nextLeftOut = (cron: Cron.Cron, ms: number): number => {
-  const offsetAt = (at: number) =>
-    DateTime.zonedOffset(DateTime.setZone(DateTime.makeUnsafe(at), Option.getOrThrow(cron.tz)))
-  const before = offsetAt(ms - shiftMaxMs)
-  const shiftMs = offsetAt(ms) - before
+  const before = offsetOf(cron, ms - shiftMaxMs)
+  const shiftMs = offsetOf(cron, ms) - before
   if (shiftMs <= 0) return Infinity
   const nextMs = Cron.next(
     Cron.make({ ...cron, tz: DateTime.zoneMakeOffset(before) }),
     ms
   ).getTime()
-  return nextMs - ms <= shiftMs && offsetAt(nextMs - shiftMs) === before ? nextMs : Infinity
+  return nextMs - ms <= shiftMs && offsetOf(cron, nextMs - shiftMs) === before ? nextMs : Infinity
 }
+
+const isHourly = ({ hours }: Cron.Cron) => hours.size % 24 === 0
 
 /** By default, Effect leaves out the hour that is repeated when the clocks go back. A job for every hour must not pause then (WF39). */
 export const withoutPause = (cron: Cron.Cron): Cron.Cron =>
-  cron.hours.size % 24 === 0
+  isHourly(cron)
     ? Cron.make({ ...cron, tz: Option.getOrUndefined(cron.tz), onDstOverlap: "both" })
     : cron

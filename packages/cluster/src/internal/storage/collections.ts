@@ -188,7 +188,7 @@ export class Jobs extends Collection.make(`${prefix}jobs`, {
     name: optional(Schema.String),
     /** Its run was cancelled while a worker had it, so it gets no further attempt. */
     isWithdrawn: optional(Schema.Boolean),
-    /** No caller has chosen its id. */
+    /** No caller has chosen its id, or it was debounced and has completed. */
     isAnonymous: optional(Schema.Boolean),
     /** Why the last attempt has failed, or why the job waits. */
     cause: optional(Schema.String),
@@ -242,6 +242,8 @@ export class Schedules extends Collection.make(`${prefix}schedules`, {
     pausedBecause: optional(Schema.String),
     /** The planned time of the next occurrence. */
     at: Schema.Date,
+    /** `at` as a local time, by the zone rules of the node that has planned it. */
+    localMs: optional(Schema.Number),
     /** The planned time of the latest job. */
     lastAt: optional(Schema.Date),
     /** How many occurrences were skipped since that job, because it was still open. */

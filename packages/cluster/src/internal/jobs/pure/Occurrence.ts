@@ -6,6 +6,8 @@ export interface Times {
   readonly after: (ms: number) => number
   /** The last that is not later than `ms`. */
   readonly latest: (ms: number) => number
+  /** The local time at `ms`, if the times are at certain hours of a zone. */
+  readonly localOf?: (ms: number) => number | undefined
 }
 
 /** The times are multiples of `everyMs` from `offsetMs`, so they never drift. */
@@ -17,6 +19,8 @@ export const interval = (everyMs: number, offsetMs: number): Times => {
 export interface Due {
   /** Invariant: `dueMs <= nowMs`. */
   readonly dueMs: number
+  /** The local time of `dueMs` when it was planned. */
+  readonly localMs?: number | undefined
   readonly nowMs: number
   readonly overlap: "skip" | "allow"
   readonly catchUp: "once" | "all"
@@ -32,9 +36,11 @@ export interface Step {
 
 export const step = (
   times: Times,
-  { catchUp, dueMs, isPreviousOpen, nowMs, overlap }: Due
+  { catchUp, dueMs, isPreviousOpen, localMs, nowMs, overlap }: Due
 ): Step => {
-  const followingMs = times.after(dueMs)
+  // Other zone rules may put that local time later. It is still the same occurrence.
+  const shiftMs = localMs === undefined ? 0 : localMs - (times.localOf?.(dueMs) ?? localMs)
+  const followingMs = times.after(dueMs + Math.max(0, shiftMs))
   // The latest of several missed occurrences stands for them all.
   const isMerged = followingMs <= nowMs && catchUp === "once"
   const plannedMs = isMerged ? Math.max(followingMs, times.latest(nowMs)) : dueMs
