@@ -216,6 +216,25 @@ describe("a consumer", () => {
   )
 
   long(test)(
+    "[EV10] leaves an event with a new field to a node that declares it",
+    function* ({ awaitList, consume, logged, run }) {
+      const Old = Topic.make("Issued", Schema.Struct({ cents: Schema.Int }))
+      const discount = Schema.optionalKey(Schema.Int)
+      const New = Topic.make("Issued", Schema.Struct({ cents: Schema.Int, discount }))
+      yield* consume(Old.consume("a", ({ cents }) => append("a", cents)))
+      yield* run(function* () {
+        yield* Effect.all([New.publish({ cents: 1 }), New.publish({ cents: 100, discount: 40 })])
+      })
+      assert.deepEqual(yield* awaitList("a", 1), [1])
+      assert.include(logged.join(), 'the field "discount" is unknown')
+      const upgraded = New.consume("a", (event) => append("a", event.cents - (event.discount ?? 0)))
+      yield* consume(upgraded, 1)
+      assert.deepEqual(yield* awaitList("a", 2), [1, 60])
+    },
+    { size: 2 }
+  )
+
+  long(test)(
     "[EV5] ends a handler that hangs",
     function* ({ awaitList, consume, logged, publish }) {
       let runs = 0

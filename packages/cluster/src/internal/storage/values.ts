@@ -1,6 +1,7 @@
 /** The JSON of payloads, results and signals. It carries a value as a call does (FN30), and is a stored format. */
 import { exactJson } from "@distri/core/rpc/codec/exactJson"
 import * as JsonMarks from "@distri/core/rpc/codec/jsonMarks"
+import { strictJson } from "@distri/core/rpc/codec/strictJson"
 import { secretsIn } from "@distri/core/cloud/internal/failures/Masker"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
@@ -32,8 +33,11 @@ const codecOf = <A>(schema: Schema.Top): Codec<A> => {
 
 export const codecsOf = memoize((workflow: Workflow.Any) => {
   const { errorSchema: error, payloadSchema, successSchema: success } = workflow
+  const payload = Schema.Struct(payloadSchema.fields)
   return {
-    payload: codecOf<object>(exactJson(Schema.Struct(payloadSchema.fields))),
+    payload: codecOf<object>(exactJson(payload)),
+    /** For the run itself, which must not lose a field. */
+    strictPayload: codecOf<object>(strictJson(payload)),
     result: codecOf<Workflow.Result<unknown, unknown>>(
       exactJson(Workflow.Result({ success, error }))
     )
@@ -41,7 +45,9 @@ export const codecsOf = memoize((workflow: Workflow.Any) => {
 })
 
 const failureCodecOf = memoize((error: Schema.Top) =>
-  codecOf<AnyExit>(Schema.toCodecJson(Schema.Exit(Schema.Never, exactJson(error), Schema.Defect())))
+  codecOf<AnyExit>(
+    Schema.toCodecJson(Schema.Exit(Schema.Never, strictJson(error), Schema.Defect()))
+  )
 )
 
 // A body makes its activities anew for each run. The parsers of their parts are shared, unlike that of their exit.
@@ -78,6 +84,6 @@ export const parseExit = (
 ): Effect.Effect<AnyExit, Schema.SchemaError> => {
   const { _tag, value = null } = JsonMarks.parse(text) as { _tag: string; value?: unknown }
   return _tag === "Success"
-    ? Effect.map(Schema.decodeEffect(exactJson(successSchema))(value), Exit.succeed)
+    ? Effect.map(Schema.decodeEffect(strictJson(successSchema))(value), Exit.succeed)
     : failureCodecOf(errorSchema).parse(text)
 }

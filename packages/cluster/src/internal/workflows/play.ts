@@ -34,7 +34,8 @@ export const play = Effect.fnUntraced(function* (owner: Owner, replay: Replay, i
     }
   const text = yield* store.textOf(replay.run, "payload")
   if (text === undefined || !replay.holdsClaim) return
-  const payload = yield* Effect.exit(codecsOf(replay.definition.workflow).payload.parse(text))
+  const { strictPayload } = codecsOf(replay.definition.workflow)
+  const payload = yield* Effect.exit(strictPayload.parse(text))
   if (Exit.isFailure(payload))
     replay.halt(`its payload does not fit the schema of this release: ${messageOf(payload.cause)}`)
   else if (!replay.isHalted) {

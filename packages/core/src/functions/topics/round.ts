@@ -22,6 +22,7 @@ import * as Work from "@distri/store/Work"
 import type { Slot } from "../../database/node/internal/speculation.ts"
 import type { WriteError } from "../../database/protocol/DatabaseError.ts"
 import { jsonText } from "../../rpc/codec/jsonText.ts"
+import { unknownFieldIssue } from "../../rpc/codec/strictJson.ts"
 import { background, Task } from "../../rpc/internal/task.ts"
 import * as Verdict from "../../Verdict.ts"
 import { isFault } from "../internal/isFault.ts"
@@ -206,7 +207,14 @@ const handle = (
   const { context, handler, host, name, schema } = runner
   const startMs = host.elapsedMs()
   const handling = Effect.suspend(() => {
-    const value = jsonText(schema).decodeStored(event.json)
+    const value = jsonText(schema)
+      .decodeStored(event.json)
+      .pipe(
+        Result.flatMap((decoded) => {
+          const issue = unknownFieldIssue(schema.ast, JSON.parse(event.json), decoded)
+          return issue ? Result.fail(issue) : Result.succeed(decoded)
+        })
+      )
     return Result.isSuccess(value)
       ? handler(value.success, { id: event.id, time: DateTime.makeUnsafe(event.atMs) })
       : Effect.fail(new Error(`the schema of this node cannot read the event: ${value.failure}`))

@@ -31,7 +31,7 @@ type Convert = (value: unknown) => Effect.Effect<unknown, SchemaIssue.Issue>
 const codecOf = (ast: AST) => Schema.make<Codec>(ast)
 
 /** `Schema.toCodecJson` leaves the result as it is, so it can be given to Effect in the place of a schema. */
-const fromFunctions = (decode: Convert, encode: Convert): Codec =>
+export const fromFunctions = (decode: Convert, encode: Convert): Codec =>
   Schema.Any.pipe(
     Schema.decodeTo(Schema.Any.annotate(alreadyUnshared), {
       decode: SchemaGetter.transformEffect(decode),

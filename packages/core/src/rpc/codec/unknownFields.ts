@@ -69,8 +69,10 @@ export const strictTolerant = (schema: Schema.Top, part: string) =>
     return path && new ValueMismatch({ path: part + formatPath(path), ...types })
   })
 
+export const nameOfField = (path: Path): string => formatPath(path).replace(/^\./, "").slice(0, 200)
+
 const issueAt = (path: Path) =>
-  `it has no field "${formatPath(path).replace(/^\./, "").slice(0, 200)}". Leave the field out, or declare it. To drop unknown fields, give the service the option unknownFields: "ignore"`
+  `it has no field "${nameOfField(path)}". Leave the field out, or declare it. To drop unknown fields, give the service the option unknownFields: "ignore"`
 
 type ToError<E> = (message: string, mismatch?: Schema.SchemaError, unknownField?: Path) => E
 
