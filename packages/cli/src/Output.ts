@@ -59,9 +59,9 @@ export const table = <A>(items: ReadonlyArray<A>, columns: Columns<A>): string =
       .map((cell) => (typeof cell === "number" ? formatNumber(cell) : oneLine(cell)))
     // A quantity is a number with an optional unit, such as `1,024 kB`, or `-` for none.
     const areQuantities = cells.every((cell) => /^(-|[\d,.]+( \S+)?)$/.test(cell))
-    const width = cells.reduce((max, cell) => Math.max(max, displayWidth(cell)), heading.length)
+    const width = cells.reduce((max, cell) => Math.max(max, widthOf(cell)), heading.length)
     return [heading, ...cells].map((cell) => {
-      const padding = " ".repeat(width - displayWidth(cell))
+      const padding = " ".repeat(width - widthOf(cell))
       return areQuantities ? padding + cell : cell + padding
     })
   })
@@ -75,8 +75,22 @@ export const table = <A>(items: ReadonlyArray<A>, columns: Columns<A>): string =
     .join("\n")
 }
 
-export const formatNumber = (number: number) =>
-  number.toLocaleString("en", { maximumFractionDigits: 1 })
+/** A flag, or a character with its marks and joined characters. */
+const grapheme = /\p{RI}{2}|.(?:\u200d.|[\p{M}\p{Gr_Ext}\p{EMod}\u1160-\u11ff])*/gsu
+const graphemeWidths = new Map<string, number>()
+
+/** Each call of `displayWidth` takes kilobytes outside the heap, so it measures each distinct grapheme once. */
+const widthOf = (cell: string) => {
+  if (/^[ -~]*$/.test(cell)) return cell.length
+  let width = 0
+  for (const each of cell.match(grapheme)!) {
+    if (!graphemeWidths.has(each)) graphemeWidths.set(each, displayWidth(each))
+    width += graphemeWidths.get(each)!
+  }
+  return width
+}
+
+export const formatNumber = new Intl.NumberFormat("en", { maximumFractionDigits: 1 }).format
 
 export const plural = (count: number, noun: string) =>
   `${formatNumber(count)} ${noun}${count === 1 ? "" : "s"}`
