@@ -1,6 +1,7 @@
 /** Watches one run for calls that reach past the rules of their caller, and notes whom the rules let in. */
 import type { FunctionHost } from "@distri/core/database/node/FunctionHost"
 import type { Caller } from "@distri/core/functions/node/Inspection"
+import { judgeCaller } from "@distri/core/rpc/Access"
 import * as Service from "@distri/core/rpc/Service"
 import type { State } from "@distri/store/state/State"
 import * as Effect from "effect/Effect"
@@ -62,6 +63,18 @@ interface Parts {
 const commitMaxMs = 2000
 const linksMax = 16
 
+/** Whether a service admits no client key, whatever its name, and has no route by which a gateway would serve it. */
+const isForOperators = (service: Service.Any): boolean => {
+  const options = Service.optionsOf(service)
+  let readsKey = false
+  const client = new Proxy(
+    {},
+    { get: (_, name) => (name === "_tag" ? "Client" : void (readsKey = true)) }
+  )
+  const denial = judgeCaller(Service.callersOf(options), { identity: client as never }, () => {})
+  return denial !== undefined && !readsKey && options.http === undefined
+}
+
 export class Watch {
   readonly tracer: Tracer
   private readonly parts: Parts
@@ -121,7 +134,7 @@ export class Watch {
       const hasCaller =
         Service.optionsOf(request.service).user !== undefined ||
         !services!.has(request.service._tag) ||
-        (exposed?.has(request.service._tag) ?? true)
+        (exposed?.has(request.service._tag) ?? !isForOperators(request.service))
       if (!hasCaller || !host.gate.options.hasUsers) return yield* calling
       const lists = { uses: [], controls: [], dependences: [] }
       const trace: Trace = { request, before: host.current(), ...lists }
