@@ -34,6 +34,8 @@ export class Thread implements Listener {
   /** If true, the thread takes no further call. */
   hasEnded = false
   #isExitingIdle = false
+  /** Whether the handler has ended, and only the work that it has left behind still runs. */
+  #isSettling = false
   readonly #names: string
   readonly #context: Context.Context<never>
   readonly #idleReplay: Replay
@@ -73,6 +75,7 @@ export class Thread implements Listener {
   /** Sends a call, and waits for the first reply. Its logs and spans appear in `context`. `endCall` must follow. */
   call(call: Call, context: Context.Context<never>): Effect.Effect<Reply> {
     this.isBusy = true
+    this.#isSettling = false
     this.#replay = new Replay(context)
     return this.#ask(call)
   }
@@ -83,6 +86,9 @@ export class Thread implements Listener {
   /** Interrupts the handler if it still runs. If its work goes on, as in a loop or a promise, the thread `hasEnded` (TH4). */
   readonly endCall: Effect.Effect<void> = Effect.suspend(() => {
     if (!this.isBusy || this.hasEnded) return Effect.succeed(this.#forgetCall())
+    const reason = this.#isSettling
+      ? "it was still computing or waiting after its call had ended. Await or cancel the promises, timers and fibers that a call starts, and start background work in the layer"
+      : `its call was cancelled or timed out, and did not stop within ${interruptTimeout}`
     this.#post({ _tag: "Interrupt" })
     return Effect.repeat(this.#nextReply, { while: () => this.isBusy }).pipe(
       Effect.interruptible,
@@ -90,9 +96,7 @@ export class Thread implements Listener {
       Effect.map(() => this.#forgetCall()),
       Effect.flatMap(() =>
         this.isBusy
-          ? Effect.logWarning(
-              `a thread for ${this.#names} is replaced, because it was still computing or waiting after its call had ended. Await or cancel the promises, timers and fibers that a call starts, and start background work in the layer`
-            )
+          ? Effect.logWarning(`a thread for ${this.#names} is replaced, because ${reason}`)
           : Effect.void
       )
     )
@@ -133,7 +137,8 @@ export class Thread implements Listener {
   }
 
   #deliver(reply: Reply) {
-    this.isBusy = reply._tag === "Items" || "isSettling" in reply
+    this.#isSettling = "isSettling" in reply
+    this.isBusy = reply._tag === "Items" || this.#isSettling
     const resume = this.#resume
     this.#resume = undefined
     if (resume === undefined) this.#unread.push(reply)

@@ -1,5 +1,7 @@
 import { assert, it } from "@effect/vitest"
 import { execFile } from "node:child_process"
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs"
+import { tmpdir } from "node:os"
 import { promisify } from "node:util"
 import { inheritedFlags } from "../../src/internal/threads/pure/Flags.ts"
 
@@ -57,6 +59,23 @@ it(
     const [, preloaded, heapMebibytes] = /flags:(\w+),(\d+)/.exec(stdout)!
     assert.equal(preloaded, "ab")
     assert.isAbove(Number(heapMebibytes), 4096)
+  }
+)
+
+it(
+  "[TH19] if a preload of node.config.json ends a worker, the error names it",
+  { tags: "long" },
+  async ({ onTestFinished }) => {
+    const folder = mkdtempSync(`${tmpdir()}/distri-`)
+    onTestFinished(() => rmSync(folder, { recursive: true }))
+    const nodeOptions = { import: [preload("a").slice("--import=".length)] }
+    writeFileSync(`${folder}/node.config.json`, JSON.stringify({ nodeOptions }))
+    const flag = `--experimental-config-file=${folder}/node.config.json`
+    const running = promisify(execFile)(process.execPath, [
+      flag,
+      `${import.meta.dirname}/flagsNode.ts`
+    ])
+    assert.match(await running.then(() => "", String), /status 7; a preload in node.config.json/)
   }
 )
 

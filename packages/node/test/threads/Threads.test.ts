@@ -268,7 +268,7 @@ describe.each(["process", "thread"] as const)("in a real %s", { tags: "long" }, 
     Effect.gen(function* () {
       const { act, client, logged } = yield* start
       yield* Effect.raceFirst(act("loop"), logged("message=started"))
-      yield* logged("is replaced, because it was still computing")
+      yield* logged("is replaced, because its call was cancelled or timed out")
       assert.equal((yield* act("nothing")).calls, 1)
       assert.equal(
         (yield* Effect.flip(client.call(Act, "loop", { timeout: 1000 })))._tag,

@@ -14,7 +14,7 @@ import { spawn } from "node:child_process"
 import * as fs from "node:fs"
 import * as os from "node:os"
 import type { Gauge } from "./memoryLimit.ts"
-import type { InheritedFlags } from "./pure/Flags.ts"
+import { hasConfigFile, type InheritedFlags } from "./pure/Flags.ts"
 import type { ThreadPlan } from "./startThread.ts"
 import {
   type FromSupervisor,
@@ -27,6 +27,8 @@ import {
 const exitTimeout = "5 seconds"
 const preloadHint =
   "; if a module of --import or --require must run only once, guard it with isMainThread"
+const configFileHint =
+  "; a preload in node.config.json runs again in each worker process, so pass it with --import instead"
 
 export const startProcess = Effect.fnUntraced(function* (
   plan: ThreadPlan,
@@ -73,7 +75,8 @@ export const startProcess = Effect.fnUntraced(function* (
     // Its descendants may still run.
     kill()
     hasExited.openUnsafe()
-    listener.onFailure(describeExit(status, signal))
+    const mayBePreload = !isReady.isOpen() && hasConfigFile(flags)
+    listener.onFailure(describeExit(status, signal) + (mayBePreload ? configFileHint : ""))
   })
   child.on("error", (error) => {
     hasExited.openUnsafe()

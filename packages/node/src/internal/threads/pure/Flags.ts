@@ -40,6 +40,10 @@ export const inheritedFlags = (
   }
 }
 
+/** Node.js does not reveal the options of a configuration file, so each worker process reads that file itself. */
+export const hasConfigFile = ({ ofProcess }: InheritedFlags): boolean =>
+  ofProcess.some((word) => matches(/^--experimental-(?:default-)?config-file/, [word]))
+
 const matches = (pattern: RegExp, [name]: Flag) => pattern.test(name!.replaceAll("_", "-"))
 
 const keptOf = (words: ReadonlyArray<string>): ReadonlyArray<Flag> => {
