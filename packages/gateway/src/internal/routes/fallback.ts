@@ -28,10 +28,11 @@ import type { Exchange } from "../http/exchange.ts"
 import { type About, defectProblem } from "../http/failures.ts"
 import type { NodeExchange } from "../http/nodeExchange.ts"
 import type { Problem } from "../http/problem.ts"
-import { failTooLarge } from "../http/requestBody.ts"
+import { failTooLarge, tooLarge } from "../http/requestBody.ts"
 import { WebExchange } from "../http/webExchange.ts"
 import { importCommonJs } from "../importCommonJs.ts"
 import type { Settings } from "../settings.ts"
+import { limitNodeBody, limitWebBody, untilExcess } from "./bodyLimit.ts"
 
 /** The services that a layer of routes requires, and that the gateway does not provide. */
 export type Requirements<R> = Exclude<
@@ -118,11 +119,11 @@ export const make = Effect.fnUntraced(function* (
   routes: Layer.Layer<never>,
   { formatError, forwardHeaders, limits: { bodyBytesMax }, origins }: Settings
 ) {
-  const notFoundResponse = HttpServerRequest.use(({ url }) =>
-    Effect.map(formatError(notFound(url)), ({ json, status, type }) =>
+  const responseOf = (problem: Problem) =>
+    Effect.map(formatError(problem), ({ json, status, type }) =>
       HttpServerResponse.text(json, { status, contentType: type })
     )
-  )
+  const notFoundResponse = HttpServerRequest.use(({ url }) => responseOf(notFound(url)))
   // This module imports `ws`.
   const NodeHttpServer = yield* importCommonJs(() => import("@effect/platform-node/NodeHttpServer"))
   const platform = yield* Layer.build(NodeHttpServer.layerHttpServices)
@@ -137,6 +138,7 @@ export const make = Effect.fnUntraced(function* (
       () => notFoundResponse
     ),
     Effect.catchReason("HttpServerError", "RouteNotFound", () => notFoundResponse),
+    untilExcess(() => responseOf(tooLarge(bodyBytesMax))),
     withReference(yield* SecureRandom, formatError),
     forwardHeaders.includes(addressHeader) ? withAddress : identity,
     Effect.provideService(MaxBodySize, ByteSize.bytes(bodyBytesMax)),
@@ -152,13 +154,15 @@ export const make = Effect.fnUntraced(function* (
     Effect.callback<void>((resume) => {
       const { request, response } = exchange
       exchanges.set(request, exchange)
+      limitNodeBody(exchange, bodyBytesMax)
       // The gateway handles `checkContinue` itself, so Node.js does not send `100 Continue`.
       if (request.headers.expect !== undefined) response.writeContinue()
       response.once("close", () => resume(Effect.void))
       handle(request, response)
     })
   const serveWeb = (exchange: WebExchange) => {
-    const { request, response, source } = exchange
+    const { request, response } = exchange
+    const source = limitWebBody(exchange.source, bodyBytesMax)
     exchanges.set(source, exchange)
     return HttpEffect.toHandled(app, ({ method }, result) =>
       Effect.contextWith((context: Context.Context<never>) =>
@@ -176,7 +180,9 @@ export const make = Effect.fnUntraced(function* (
     )
   }
   return (exchange: Exchange): Effect.Effect<void, Problem> => {
-    if (Number(exchange.header("content-length")) > bodyBytesMax) return failTooLarge(bodyBytesMax)
+    const received = exchange.request instanceof Readable ? exchange.request.readableLength : 0
+    if (Number(exchange.header("content-length") ?? received) > bodyBytesMax)
+      return failTooLarge(bodyBytesMax)
     return exchange instanceof WebExchange
       ? serveWeb(exchange)
       : serveSocket(exchange as NodeExchange)
