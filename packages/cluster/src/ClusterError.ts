@@ -10,7 +10,7 @@ export class MessageTooLarge extends Schema.TaggedError<MessageTooLarge>()("Mess
   bytesMax: Schema.Natural
 }) {
   override get message() {
-    return `${this.what} has ${this.bytes} bytes when encoded, and the limit is ${this.bytesMax}; store the data elsewhere, and pass its id`
+    return `${this.what} has at least ${this.bytes} bytes when encoded, and the limit is ${this.bytesMax}; store the data elsewhere, and pass its id`
   }
 }
 

@@ -36,8 +36,13 @@ const start = Effect.gen(function* () {
   )
   const { address } = Context.get(yield* Layer.build(node), CloudNode)
   const client = Context.get(yield* Layer.build(Client.layer({ seeds: [address] })), Client)
-  return { client, ...(yield* startGateway(client, { services: Api })) }
+  return {
+    client,
+    ...(yield* startGateway(client, { services: Api, limits: { bodyBytesMax: 5e6 } }))
+  }
 })
+
+const nested = (depth: number): object => (depth === 0 ? { tag: "" } : { $or: [nested(depth - 1)] })
 
 const note = { _id: "a", tag: "", text: "" }
 
@@ -52,6 +57,7 @@ long(test)(
       [400, "InvalidDocument", { tag: "x".repeat(5000) }],
       [400, "a field is missing", { text: "partial" }],
       [413, "DocumentTooLarge", { text: "x".repeat(600_000) }],
+      [413, "TooLarge", { text: "x".repeat(4_000_000) }],
       [413, "TooLarge", { text: "\u0001".repeat(20_000) }],
       [500, "its log has the cause", { text: "bug" }]
     ] as const) {
@@ -71,6 +77,7 @@ test("[GW70] a value that cannot be searched has its status, and a mistake in th
   yield* refuses(400, "FilterError", "POST /call/Find", { filter: { tag: "x".repeat(20_000) } })
   for (const [status, code, query] of [
     [400, "FilterError", { filter: { tag: { $contains: "x".repeat(300) } } }],
+    [400, "FilterError", { filter: nested(21) }],
     [400, "InvalidQuery", { skip: -1 }],
     [400, "InvalidQuery", { limit: 0.5 }],
     [400, "Invalid", { sort: [["a..b", 1]] }],

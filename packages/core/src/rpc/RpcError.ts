@@ -147,7 +147,7 @@ export class BodyTooLarge extends Schema.TaggedError<BodyTooLarge>()("BodyTooLar
   maxBytes: Schema.Number
 }) {
   override get message() {
-    return `a body of ${this.bytes} bytes is over the limit of ${this.maxBytes}`
+    return `a body of at least ${this.bytes} bytes is over the limit of ${this.maxBytes}`
   }
 }
 

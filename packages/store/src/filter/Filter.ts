@@ -260,7 +260,7 @@ const isLogicalOperator = (name: string) => logicalOperatorTags.has(name)
 const checkDepth = (depth: number): Issue.Issue | undefined =>
   depth <= filterDepthMax
     ? undefined
-    : Issue.make(`filters stand in each other at most ${filterDepthMax} deep`)
+    : Issue.make(`a filter has at most ${filterDepthMax} levels of nesting`)
 
 /** Returns an issue if this clause exceeds the limit. */
 const countClause = (context: Context): Issue.Issue | undefined => {

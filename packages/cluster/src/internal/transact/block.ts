@@ -6,11 +6,13 @@ import { toHandler } from "@distri/core/functions/node/LocalMutations"
 import { exactJson } from "@distri/core/rpc/codec/exactJson"
 import * as JsonMarks from "@distri/core/rpc/codec/jsonMarks"
 import * as Verdict from "@distri/core/Verdict"
+import { documentMaxBytes } from "@distri/store/command/Limits"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Schema from "effect/Schema"
 import { ResultUnreadable } from "../../ClusterError.ts"
+import { toJson } from "../storage/collections.ts"
 import { withSecrets } from "../storage/values.ts"
 
 type Codec = Schema.Codec<unknown, unknown>
@@ -26,8 +28,8 @@ type Stored =
   | { readonly _tag: "Success"; readonly value: unknown }
   | { readonly _tag: "Failure"; readonly cause: readonly [{ _tag: "Fail"; error: unknown }] }
 
-const textOf = (stored: Stored, exit: Exit.Exit<unknown, unknown>) =>
-  JsonMarks.stringify(withSecrets(stored, exit))
+const textOf = (block: Block, stored: Stored, exit: Exit.Exit<unknown, unknown>) =>
+  Effect.orDie(toJson(`a result of ${whoOf(block)}`, withSecrets(stored, exit), documentMaxBytes))
 const whoOf = ({ name }: Block) => `the block "${name}"`
 
 /** Runs the body, and gives the text of its result or error. What its schemas do not allow is a defect. */
@@ -53,7 +55,7 @@ const encodeSuccess = (block: Block, value: unknown) => {
   if (slip !== undefined) return Effect.die(Verdict.errorOf(whoOf(block), slip))
   return Effect.matchEffect(Schema.encodeEffect(exactJson(block.success))(value), {
     onSuccess: (json) =>
-      Effect.succeed(textOf({ _tag: "Success", value: json ?? null }, Exit.succeed(value))),
+      textOf(block, { _tag: "Success", value: json ?? null }, Exit.succeed(value)),
     onFailure: ({ message }) =>
       Effect.die(
         new Error(`${whoOf(block)} returned a value that its schema does not allow: ${message}`)
@@ -64,8 +66,9 @@ const encodeSuccess = (block: Block, value: unknown) => {
 const encodeError = (block: Block, error: unknown) =>
   Effect.matchEffect(Schema.encodeEffect(exactJson(block.error))(error), {
     onSuccess: (json) =>
-      Effect.fail(
+      Effect.flip(
         textOf(
+          block,
           { _tag: "Failure", cause: [{ _tag: "Fail", error: json ?? null }] },
           Exit.fail(error)
         )

@@ -105,7 +105,16 @@ export const outcome = limit(
 export const refusalsMax = 100
 
 /** A payload alone can exceed these (GW70). */
-const ofPayload = new Set([outcome, reads, readsOfQuery, searches, skipped, writes])
+const ofPayload = new Set([
+  commitBytes,
+  documentBytes,
+  outcome,
+  reads,
+  readsOfQuery,
+  searches,
+  skipped,
+  writes
+])
 
 /** The same transaction would exceed these again, whatever else changes. */
 const ofSize = new Set([
@@ -126,7 +135,8 @@ export const isOversized = (error: object): boolean => oversized.has(error)
 export const errorOf = (name: string, met: Limit, cause?: Error): Error => {
   const error = Object.assign(
     new Error(`${name} may have at most ${met.max} ${met.what}; ${met.cure}`, cause && { cause }),
-    ofPayload.has(met) && { [shownToCaller]: reasonFor("TooLarge") }
+    // A cause has its own reason.
+    ofPayload.has(met) && !cause && { [shownToCaller]: reasonFor("TooLarge") }
   )
   if (ofSize.has(met)) oversized.add(error)
   return error

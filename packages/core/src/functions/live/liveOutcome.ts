@@ -5,7 +5,7 @@ import * as Exit from "effect/Exit"
 import * as Result from "effect/Result"
 import { utf8Bytes } from "@distri/store/value/Canonical"
 import { compiledJson } from "../../rpc/codec/compiledJson.ts"
-import { jsonText } from "../../rpc/codec/jsonText.ts"
+import { type JsonText, jsonText } from "../../rpc/codec/jsonText.ts"
 import { errorAtHandler } from "../../rpc/internal/handlerPlace.ts"
 import * as Parts from "../../rpc/codec/Parts.ts"
 import { toNotAuthorized } from "../../rpc/denial.ts"
@@ -51,32 +51,42 @@ export const makeOutcomeOf = Effect.fnUntraced(function* (node: string) {
     const text = encode(service, exit)
     if (Result.isFailure(text)) return failed(service, text.failure, subjectOf())
     const json = text.success
-    const bytes = json.length * 6 > resultMaxBytes ? utf8Bytes(json) : 0
+    const bytes =
+      typeof json === "number" ? json : json.length * 6 > resultMaxBytes ? utf8Bytes(json) : 0
     // A page does not grow beyond its limit.
     if (bytes > resultMaxBytes || bytes - (meter?.largestPageBytes ?? 0) > resultMaxBytes / 4)
       meter?.note(Limits.liveBytes, bytes)
-    return bytes > resultMaxBytes
+    return typeof json === "number" || bytes > resultMaxBytes
       ? refusal(new BodyTooLarge({ bytes, maxBytes: resultMaxBytes }))
       : { kind: Exit.isSuccess(exit) ? "success" : "failure", json, ended: false }
   }
   return outcomeOf
 })
 
-const encode = (
-  service: Service.Any,
-  exit: Exit.Exit<unknown, unknown>
-): Result.Result<string, Cause.Cause<unknown>> => {
+/** The JSON, or only its length if it is too long to be built. */
+type Encoded = Result.Result<string | number, Cause.Cause<unknown>>
+
+const encode = (service: Service.Any, exit: Exit.Exit<unknown, unknown>): Encoded => {
   const { error, success } = Parts.of(service)
-  const tryEncode = (): Result.Result<string, Cause.Cause<unknown>> => {
+  const tryEncode = (): Encoded => {
     if (Exit.isSuccess(exit))
-      return Result.mapError(compiledJson(success).encode(exit.value), (issue) =>
+      return encodeWith(compiledJson(success), exit.value, (issue) =>
         Cause.die(errorAtHandler(service, `its result does not fit the schema: ${issue}`))
       )
     const { cause } = exit
     const reason = cause.reasons.find(Cause.isFailReason)
     if (reason === undefined) return Result.fail(cause)
-    return Result.mapError(jsonText(error).encode(reason.error), () => cause)
+    return encodeWith(jsonText(error), reason.error, () => cause)
   }
   // A schema's own transformation may throw.
   return Result.flatMap(Result.try({ try: tryEncode, catch: Cause.die }), (text) => text)
 }
+
+const encodeWith = (
+  codec: JsonText,
+  value: unknown,
+  toCause: (issue: string) => Cause.Cause<unknown>
+): Encoded =>
+  Result.orElse(codec.encodeWithin(value, resultMaxBytes), (failure): Encoded =>
+    typeof failure === "number" ? Result.succeed(failure) : Result.fail(toCause(failure))
+  )

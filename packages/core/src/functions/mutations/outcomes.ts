@@ -198,16 +198,16 @@ export const encode = (
 ): Ending => {
   const defect = (issue: string, cause?: unknown) =>
     ofDefect(Exit.die(new Error(`${service._tag} ${issue}`, { cause })))
-  const within = (kind: Outcome["kind"], json: string, own: Ending["exit"]): Ending =>
-    json.trimEnd().length <= Limits.outcome.max
+  const within = (kind: Outcome["kind"], json: string | number, own: Ending["exit"]): Ending =>
+    typeof json === "string" && json.trimEnd().length <= Limits.outcome.max
       ? { outcome: { kind, json: marks + json }, exit: own }
       : { ...ofDefect(Exit.die(Limits.errorOf(service._tag, Limits.outcome))), isTooLarge: true }
   if (Exit.isSuccess(exit)) {
     const slip = slipOf(service, exit.value)
     if (slip) return ofDefect(Exit.die(Verdict.errorOf(`the handler of ${service._tag}`, slip)))
     const json = encodeResult(service, exit.value)
-    return Result.isSuccess(json)
-      ? within("success", json.success, exit)
+    return Result.isSuccess(json) || typeof json.failure === "number"
+      ? within("success", Result.merge(json), exit)
       : ofDefect(
           Exit.die(
             errorAtHandler(
@@ -223,9 +223,9 @@ export const encode = (
     return ofDefect(
       Exit.failCause(Cause.fromReasons(reasons.filter((each) => !Cause.isFailReason(each))))
     )
-  const json = jsonText(service.errorSchema).encode(failure.error)
-  return Result.isSuccess(json)
-    ? within("failure", json.success, Exit.fail(failure.error))
+  const json = jsonText(service.errorSchema).encodeWithin(failure.error, Limits.outcome.max)
+  return Result.isSuccess(json) || typeof json.failure === "number"
+    ? within("failure", Result.merge(json), Exit.fail(failure.error))
     : defect(`has to catch or declare "${String(failure.error)}"`, failure.error)
 }
 
@@ -241,8 +241,9 @@ const copierOf = memoize((ast: AST) => plainCopier(ast, (given) => date(given.ge
 /** `value` is the transaction's own copy, so a gateway can get the same text. */
 const encodeResult = ({ successSchema }: Service.Any, value: unknown) => {
   const isPlain = typeof value === "object" && value !== null && !hasAmbiguity(successSchema)
-  const text = isPlain ? plainWriter(successSchema)(value) : undefined
-  if (text === undefined) return compiledJson(successSchema).encode(value)
+  const { max } = Limits.outcome
+  const text = isPlain ? plainWriter(successSchema)(value, max) : undefined
+  if (text === undefined) return compiledJson(successSchema).encodeWithin(value, max)
   outcomeTextsOf(successSchema).set(value as object, text)
   return Result.succeed(text)
 }

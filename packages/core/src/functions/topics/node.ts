@@ -11,6 +11,7 @@ import type { ReplicatedLog } from "../../log/ReplicatedLog.ts"
 import { CurrentPlace, withoutActor } from "../../rpc/Actor.ts"
 import { jsonText } from "../../rpc/codec/jsonText.ts"
 import * as Tracing from "../../rpc/Tracing.ts"
+import * as Limits from "../internal/limits.ts"
 import { queriesFor, type Services } from "../node/serve.ts"
 import * as Consumer from "./consumer.ts"
 import * as Host from "../Host.ts"
@@ -55,7 +56,9 @@ const make = Effect.fnUntraced(function* (node: string, offered: Services) {
     consume,
     publish: (write, topic, schema, event) => {
       schemas.set(topic, schema)
-      const json = jsonText(schema).encode(event)
+      const json = jsonText(schema).encodeWithin(event, Limits.documentBytes.max)
+      if (Result.isFailure(json) && typeof json.failure === "number")
+        return Effect.die(Limits.errorOf(`the topic ${topic}`, Limits.documentBytes))
       return Result.isSuccess(json)
         ? Effect.orDie(Effect.asVoid(write(Events, addEvent(host.newId(), topic, json.success))))
         : Effect.die(new Error(`an event does not fit the schema of ${topic}: ${json.failure}`))

@@ -7,7 +7,7 @@ import * as SchemaJITCompiler from "effect/schema/SchemaJITCompiler"
 import * as SchemaAST from "effect/SchemaAST"
 import { hasAmbiguity, strictAsCall } from "./exactJson.ts"
 import { formatDate, withIsoDates } from "./isoDates.ts"
-import { mayBeIn } from "./jsonMarks.ts"
+import { lengthAtLeast, mayBeIn } from "./jsonMarks.ts"
 import { type JsonText, jsonText } from "./jsonText.ts"
 import { isPlain, plainCopier } from "./plainCopier.ts"
 import { unshared } from "./unshared.ts"
@@ -28,11 +28,15 @@ export const compiledJson = memoize((schema: Schema.Top): JsonText => {
     const text = write(value)
     return text === undefined ? general.encode(value) : Result.succeed(text)
   }
+  const encodeWithin: JsonText["encodeWithin"] = (value, lengthMax) => {
+    const text = write(value, lengthMax)
+    return text === undefined ? general.encodeWithin(value, lengthMax) : Result.succeed(text)
+  }
   const decode: JsonText["decode"] = (text) => {
     const value = mayBeIn(text) ? undefined : read(text)
     return value === undefined ? general.decode(text) : Result.succeed(value)
   }
-  return Object.assign(shared, { encode, decode })
+  return Object.assign(shared, { encode, encodeWithin, decode })
 })
 
 type Accepts = (json: unknown, value: unknown) => boolean
@@ -58,11 +62,16 @@ export const plainReader = memoize(
   }
 )
 
-/** Writes the JSON of a plain value (`plainCopier.ts`), without marks. Undefined if the general encoder has to. */
+/**
+ * Writes the JSON of a plain value (`plainCopier.ts`), without marks. Undefined if the general encoder has to, which
+ * includes a text that is certain to exceed `lengthMax`.
+ */
 export const plainWriter = memoize(({ ast }: Schema.Top) => {
   const toJson = plainCopier(ast, formatDate)
-  return (value: unknown): string | undefined => {
-    const text: string | undefined = JSON.stringify(toJson(value))
+  return (value: unknown, lengthMax?: number): string | undefined => {
+    const json = toJson(value)
+    if (lengthMax !== undefined && lengthAtLeast(json) > lengthMax) return undefined
+    const text: string | undefined = JSON.stringify(json)
     // `JSON.stringify` escapes half of a character, which a call replaces.
     return text?.includes("\\ud") ? undefined : text
   }

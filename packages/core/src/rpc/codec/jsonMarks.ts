@@ -74,6 +74,24 @@ export const stringify = (json: unknown): string => {
   return text
 }
 
+/**
+ * A lower bound of the length of the JSON text, which ignores escapes and digits. Strings are shared, but their text
+ * is a copy, so a value that fits in memory may have a text that does not (FN72).
+ */
+export const lengthAtLeast = (json: unknown): number => {
+  if (typeof json === "string") return json.length + 2
+  if (!Predicate.isObjectKeyword(json)) return 1
+  if ("toJSON" in json && typeof json.toJSON === "function") return lengthAtLeast(json.toJSON())
+  let length = 1
+  if (Array.isArray(json)) for (const item of json) length += lengthAtLeast(item) + 1
+  else
+    for (const key of Object.keys(json)) {
+      const member = (json as Container)[key]
+      if (member !== undefined) length += key.length + 4 + lengthAtLeast(member)
+    }
+  return length
+}
+
 export const mayBeIn = (text: string): boolean => text.endsWith("\r")
 
 /** Throws if `text` is not JSON. White space that names no value is ignored. */

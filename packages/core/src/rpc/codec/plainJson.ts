@@ -5,8 +5,12 @@
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
+import { reasonFor } from "../refusedValues.ts"
+import { shownToCaller } from "../RequestContext.ts"
+import { budgetIn } from "./DecodeBudget.ts"
 import { exactJson, strictAsCall } from "./exactJson.ts"
 import { withIsoDates } from "./isoDates.ts"
+import { lengthAtLeast } from "./jsonMarks.ts"
 import { mapChildren } from "./Parts.ts"
 import { rewriteSchema, withEncoding } from "./rewriteSchema.ts"
 
@@ -18,8 +22,7 @@ export const plainJson = (
   const codec = keepingUndefined(withIsoDates(Schema.toCodecJson(strictAsCall(schema))))
   prepare?.(codec)
   const encode = Schema.encodeUnknownEffect(codec as Schema.Codec<unknown, unknown>)
-  const write = (value: unknown) =>
-    Effect.mapEager(encode(value), (json) => JSON.stringify(json ?? null))
+  const write = (value: unknown) => Effect.flatMapEager(encode(value), stringify)
   const asInCall = (value: unknown) => {
     const exact = exactJson(schema)
     return Effect.flatMap(Schema.encodeEffect(exact)(value), Schema.decodeEffect(exact))
@@ -29,6 +32,21 @@ export const plainJson = (
     Effect.flatMapEager(write(value), (text) =>
       text.includes("\\ud") ? Effect.flatMap(asInCall(value), write) : Effect.succeed(text)
     )
+}
+
+/** A text up to this length fits in any heap. */
+export const shortLengthMax = 2 ** 20
+
+/** Unlike a binary reply, the text is built in the heap, where a long one would crash the process (GW85). */
+const stringify = (json: unknown): Effect.Effect<string> => {
+  const length = lengthAtLeast(json)
+  if (length <= shortLengthMax) return Effect.succeed(JSON.stringify(json ?? null))
+  return Effect.withFiber(({ context }) => {
+    const { bytesMax } = budgetIn(context)
+    if (length <= bytesMax) return Effect.succeed(JSON.stringify(json))
+    const message = `a result has at least ${length} characters of JSON, and this heap allows ${bytesMax}; return one page, or stream the result`
+    return Effect.die(Object.assign(new Error(message), { [shownToCaller]: reasonFor("TooLarge") }))
+  })
 }
 
 /** An optional field that is `undefined` stays so, and `JSON.stringify` leaves it out. */
