@@ -3,6 +3,7 @@ import { assert } from "@effect/vitest"
 import { Effect, Schema } from "effect"
 import { onPostgres } from "../../../harness/tags.ts"
 import { Collection, db } from "../../src/index.ts"
+import { redirect } from "../../src/rpc/RequestContext.ts"
 import { bodyOf, type Cloud, Items, items, Run, tagOf, test } from "./mutations.ts"
 
 const text = "x".repeat(1000)
@@ -128,3 +129,19 @@ for (const size of [1, 3])
     },
     { size, databaseLimits: { maxDocuments: 20 } }
   )
+
+test(
+  "[FN70] a lack of room after an attempt that may commit is an unknown outcome, with its reason",
+  function* (cloud) {
+    yield* fill(cloud)
+    let runs = 0
+    const payload = cloud.payloadOf(function* () {
+      if (++runs === 1) return yield* redirect("the disk is full", { started: true })
+      yield* items.add(item("a"))
+    })
+    const error = yield* Effect.flip(cloud.client.call(Run, payload, { idempotencyKey: "a" }))
+    assert.match(String(error), /UnknownOutcome: .* could not finish .*the disk is full/)
+    assert.isAbove(runs, 1)
+  },
+  { databaseLimits: { maxDocuments: 20 } }
+)
