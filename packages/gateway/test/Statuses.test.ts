@@ -79,6 +79,7 @@ test("[GW70] a value that cannot be searched has its status, and a mistake in th
     [400, "FilterError", { filter: { tag: { $contains: "x".repeat(300) } } }],
     [400, "FilterError", { filter: nested(21) }],
     [400, "InvalidQuery", { skip: -1 }],
+    [400, "Invalid", { sort: Array.from("abcdefghi", (path) => [path, 1]) }],
     [400, "InvalidQuery", { limit: 0.5 }],
     [400, "Invalid", { sort: [["a..b", 1]] }],
     [400, "Invalid", { sort: [["$a", 1]] }],

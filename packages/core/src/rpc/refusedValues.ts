@@ -26,7 +26,7 @@ const textByCode = new Map([
 /** These also report mistakes in the code, such as an unknown operator, so their issue decides. */
 const mixed = new Set(["FilterError", "InvalidCommand", "InvalidQuery"])
 const aboutValue =
-  /an id is|at most \d+ (?:bytes|values|characters|clauses)|half of a character|a field name|finite|\d levels|beyond 2|whole number|segment|no field (?:is named|has a name)/
+  /an id is|at most \d+ (?:bytes|values|characters|clauses|paths|fields)|half of a character|a field name|finite|\d levels|beyond 2|whole number|segment|no field (?:is named|has a name)/
 
 /** Whether a code or a reason says that there is no room, so that the same call may succeed later. */
 export const isLackOfRoom = (reason = ""): boolean =>

@@ -375,6 +375,8 @@ export const toJson = (
   value: unknown,
   bytesMax = 500 * 1024
 ): Effect.Effect<string, MessageTooLarge> => {
+  const length = JsonMarks.lengthAtLeast(value)
+  if (length > bytesMax) return Effect.fail(new MessageTooLarge({ what, bytes: length, bytesMax }))
   const text = JsonMarks.stringify(value)
   // Even when escaped again, a character takes less than four bytes.
   if (text.length * 4 <= bytesMax) return Effect.succeed(text)
