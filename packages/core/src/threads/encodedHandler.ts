@@ -30,6 +30,7 @@ export const makeEncodedHandler = (
   const parts = Parts.of(service)
   const invoke = makeInvoke(service, withoutWrappers(service, registration))
   const checkLoss = makeLossCheck(parts.success)
+  const checkErrorLoss = makeLossCheck(parts.error)
   const checkItemLoss = makeLossCheck(Schema.Array(parts.output ?? Schema.Never))
   const orViolation = (schema: "success" | "error", value: unknown) =>
     Effect.catch((issue: unknown) => Effect.die(toSchemaViolation(service, schema, value)(issue)))
@@ -68,7 +69,7 @@ export const makeEncodedHandler = (
           Effect.map((bytes): Outcome => ({ _tag: "Succeeded", bytes: withinLimit(bytes) }))
         ),
       onFailure: (error) =>
-        failure.encode(error).pipe(
+        Effect.andThen(checkErrorLoss(error), failure.encode(error)).pipe(
           orViolation("error", error),
           Effect.map((bytes): Outcome => ({ _tag: "Failed", bytes: withinLimit(bytes) }))
         )

@@ -178,6 +178,20 @@ simulated("[SC6] a result that JSON would encode only in part fails its call", (
   }).pipe(Effect.scoped, Effect.provide(Base))
 )
 
+simulated("[SC7] an error that JSON would encode only in part fails its call", () =>
+  Effect.gen(function* () {
+    class Rejected extends Schema.TaggedError<Rejected>()("Rejected", { why: Schema.Unknown }) {}
+    class Check extends Service.make("Check", { payload: Schema.Boolean, error: Rejected }) {}
+    const handler = Check.toLayer((isMap) =>
+      Effect.fail(new Rejected({ why: isMap ? new Map([[1, 2]]) : { a: 1 } }))
+    )
+    yield* Layer.build(Layer.provide(CloudNode.layer(RpcGroup.make(Check), { listen }), handler))
+    const client = yield* startClient([7401])
+    assert.strictEqual((yield* Effect.flip(client.call(Check, false)))._tag, "Rejected")
+    assert.strictEqual((yield* Effect.flip(client.call(Check, true)))._tag, "ServiceFailed")
+  }).pipe(Effect.scoped, Effect.provide(Base))
+)
+
 it("a service without a name, or with types in the place of schemas, says what is missing", () => {
   const make = Service.make as (...given: ReadonlyArray<unknown>) => unknown
   assert.throws(() => make({ payload: Schema.String }), /a service has a name/)
