@@ -78,6 +78,23 @@ simulated("[WF76] a start with a used key and another payload fails", () =>
   })
 )
 
+simulated("[WF76] a mutation compares long payloads too", () =>
+  Effect.gen(function* () {
+    const { run } = yield* start()
+    const place = (...orgs: Array<string>) =>
+      run(
+        Client.use(({ call }) =>
+          call(
+            Place,
+            orgs.map((org) => ({ id: "1001", org: org.repeat(3000) }))
+          )
+        )
+      )
+    assert.equal((yield* Effect.flip(place("a", "b")))._tag, "ServiceFailed")
+    yield* place("a", "a")
+  })
+)
+
 const flow = () => workflow("Twin").toLayer(() => Effect.void)
 const entity = () => Entity.make("Twin", [Rpc.make("Ring")]).toLayer({ Ring: () => Effect.void })
 

@@ -8,6 +8,7 @@ import { long } from "../../harness/tags.ts"
 import { eventually } from "./cloud.ts"
 import {
   describeRun,
+  failureOf,
   Flow,
   makeCloud,
   nap,
@@ -44,7 +45,7 @@ const steer = (action: "retry" | "delete", id: string, name = "Echo") =>
   Client.use(({ call }) => call(SteerRun, { workflow: name, id, action }))
 
 long(simulated)(
-  "[WF50] the oldest completed runs shrink, and keep their key and their result",
+  "[WF50] [WF76] the oldest completed runs shrink, and keep their key and their result",
   () =>
     Effect.gen(function* () {
       const { deploy, run } = yield* makeCloud({ options: { bytesMax: 50_000 } })
@@ -62,7 +63,9 @@ long(simulated)(
         result: '"x"',
         stepCount: 0
       })
-      assert.equal(yield* run(Echo.execute({ id: "ok1", size: 2 })), "x")
+      assert.equal(yield* run(Echo.execute({ id: "ok1", size: 1 })), "x")
+      const other = Echo.execute({ id: "ok1", size: 2 }, { discard: true })
+      assert.include(yield* failureOf(run(other)), "has this key and another payload")
       assert.lengthOf(yield* run(Echo.execute(long)), 3000)
       const polled = yield* run(Effect.flatMap(Echo.executionId(long), (id) => Echo.poll(id)))
       assert.equal(Option.getOrThrow(polled)._tag, "Complete")

@@ -2,7 +2,7 @@
  * Adds runs, jobs and persisted messages to the transaction of a mutation, as the documents that their stores
  * would write. Runners follow those collections, so nothing has to notify them.
  */
-import type { Any, Type } from "@distri/core/database/collection/Collection"
+import type { Any } from "@distri/core/database/collection/Collection"
 import { DbRead } from "@distri/core/functions/DbRead"
 import { type DbOperation, DbWrite } from "@distri/core/functions/DbWrite"
 import * as Tracing from "@distri/core/rpc/Tracing"
@@ -25,15 +25,15 @@ export const writeAll = (write: DbWrite["Service"], operations: ReadonlyArray<Si
     discard: true
   })
 
-/** The replica may lack a run that this transaction sees. A shrunk run has no payload to compare. */
+/** The replica may lack a run that this transaction sees. */
 const checkRun = (addition: SingleOperation) =>
   Effect.withFiber(({ context }) => {
     if (addition._tag !== "AddDocument" || addition.collection !== Runs.collection)
       return Effect.void
     const run = addition.document as unknown as AddedRun & { readonly _id: string }
     return Effect.flatMap(Context.getUnsafe(context, DbRead).get(Runs, run._id), (found) => {
-      const stored = found?.document as Type<typeof Runs> | undefined
-      return stored?.state.endsWith("~") === false ? checkSamePayload(run, stored) : Effect.void
+      const stored = found?.document as AddedRun | undefined
+      return stored === undefined ? Effect.void : checkSamePayload(stored, run)
     })
   })
 

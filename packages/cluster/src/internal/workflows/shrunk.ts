@@ -3,13 +3,14 @@
  * taken. Its state ends with `~`, so that the indexes keep it apart from the runs that are whole.
  */
 import type { Fields } from "@distri/store/value/Value"
+import { hashIn } from "../storage/usedKeys.ts"
 import type { Run } from "./store.ts"
 
 export const endStates = ["completed", "cancelled", "failed"] as const
 export type EndState = (typeof endStates)[number]
 
 type Shrunk = Pick<Run, "_id" | "workflow" | "id" | "at" | "startedAt"> &
-  Partial<Pick<Run, "parents" | "result" | "cause" | "isDefect">> & {
+  Partial<Pick<Run, "hash" | "parents" | "result" | "cause" | "isDefect">> & {
     readonly state: `${EndState}~`
     /** Only its presence counts. */
     readonly ended: 0
@@ -31,6 +32,7 @@ const isEndState = (state: string): state is EndState => endStates.includes(stat
 export const shrink = (run: Run): Shrunk => {
   const { _id, at, cause, id, isDefect, parents, result, startedAt, state, workflow } = run
   const isPlain = result?.startsWith(beforeValue) === true && result.endsWith(afterValue)
+  const hash = hashIn(run)
   return {
     _id,
     workflow,
@@ -39,6 +41,7 @@ export const shrink = (run: Run): Shrunk => {
     at,
     startedAt,
     ended: 0,
+    ...(hash !== undefined && { hash }),
     ...(parents.length > 0 && { parents }),
     ...(isPlain && { value: result.slice(beforeValue.length, -afterValue.length) }),
     ...(!isPlain && result !== undefined && { result }),

@@ -19,6 +19,7 @@ import {
   Steps
 } from "../storage/collections.ts"
 import { hashOf } from "../storage/envelopes.ts"
+import { hashOfPayload } from "../storage/usedKeys.ts"
 import { expand } from "./shrunk.ts"
 
 export const [runs, steps] = [Runs.collection, Steps.collection]
@@ -47,6 +48,8 @@ export type Run = {
   /** JSON. A long payload or result is an entry of the journal, and is absent here. */
   readonly payload?: string
   readonly result?: string
+  /** Of a payload that is absent here: its `hashOfPayload`. A run that 0.6.0 has started or shrunk may lack it. */
+  readonly hash?: string
   /** The `traceparent` of its caller, if that was traced. */
   readonly trace?: string
   /** The version of the database at its end. */
@@ -194,7 +197,10 @@ export const placeText = (run: string, field: "payload" | "result", text: string
   const step = { _id: stepId(run, "x", field), kind: "text", name: field, exit: text } as const
   return text.length <= inlineMax
     ? { fields: { [field]: text }, entries: [] }
-    : { fields: {}, entries: [{ ...step, from: 0, startedAt: 0 }] }
+    : {
+        fields: field === "payload" ? { hash: hashOfPayload(text) } : {},
+        entries: [{ ...step, from: 0, startedAt: 0 }]
+      }
 }
 
 export type Store = Effect.Success<typeof make>
