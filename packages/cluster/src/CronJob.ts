@@ -30,7 +30,7 @@ import {
   type NeedsOf,
   reserve
 } from "./internal/transact/attempts.ts"
-import { RunsLatest } from "./internal/entities/cron.ts"
+import { noLimit } from "./internal/entities/cron.ts"
 import { CurrentMessage } from "./internal/entities/entities.ts"
 import { withoutPause } from "./internal/jobs/timing.ts"
 import { textOfCause } from "./internal/storage/envelopes.ts"
@@ -75,10 +75,10 @@ export const make = <Body extends AnyBody>(
   const execute = withRetries(who, cron, options.maxAttempts ?? 10, attempt)
   // `Layer.fresh`, so that each node of one program runs it.
   return Layer.fresh(
-    Layer.provide(ClusterCron.make({ name, cron, execute, skipIfOlderThan: "1000000 days" }), [
-      Layer.effectDiscard(reserve("cron jobs", name)),
-      Layer.succeed(RunsLatest, true)
-    ])
+    Layer.provide(
+      ClusterCron.make({ name, cron, execute, skipIfOlderThan: noLimit }),
+      Layer.effectDiscard(reserve("cron jobs", name))
+    )
   )
 }
 

@@ -1,7 +1,7 @@
 /**
  * Guards the runs of Effect's `ClusterCron`: a run at a time that the schedule no longer has is skipped, and so is one
  * that comes too late (`cronOrder.ts`). Every skip is reported, and a repeated run does not repeat its writes (WF15).
- * After an outage, a `CronJob` runs the latest missed time instead of the stored one (WF118).
+ * After an outage, the latest missed time runs instead of the stored one (WF118), and a run that fails stays (WF117).
  *
  * A run's writes take effect at once, so that it can read them and handle their errors. Each goes with a
  * _receipt_: a document among the run's replies, whose id is a hash of the write.
@@ -18,8 +18,10 @@ import * as Cron from "effect/Cron"
 import * as DateTime from "effect/DateTime"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
 import * as Schedule from "effect/Schedule"
+import { combine, Supervisor } from "effect/Supervisor"
 import { ShardLost } from "../../ClusterError.ts"
 import {
   fromLocalReplica,
@@ -31,7 +33,7 @@ import {
   retryTransient
 } from "../storage/collections.ts"
 import { cronPrefix } from "../storage/effectInternals.ts"
-import { dateOf, hashOf, hashOfWrites, timeOf } from "../storage/envelopes.ts"
+import { dateOf, hashOf, hashOfWrites, textOfCause, timeOf } from "../storage/envelopes.ts"
 import type { Ownership } from "../leases/runnerStorage.ts"
 import { makeIsPassedOver } from "./cronOrder.ts"
 import * as CronZone from "./cronZone.ts"
@@ -47,10 +49,8 @@ export const CurrentRun = Context.Reference<{ write?: Write | undefined }>(
   { defaultValue: () => ({}) }
 )
 
-/** `CronJob` provides it. Effect's `ClusterCron` has its own options for missed times. */
-export const RunsLatest = Context.Reference<boolean>("@distri/cluster/RunsLatest", {
-  defaultValue: () => false
-})
+/** A `skipIfOlderThan` that skips nothing. Effect subtracts it from a date, so it is finite. */
+export const noLimit = Duration.days(1_000_000)
 
 /** A batch has 100 operations, of which a receipt and the fence take three. */
 export const guardedOperationsMax = 97
@@ -61,7 +61,6 @@ interface Run {
   /** The id of its request. */
   readonly id: string
   readonly at: Date
-  readonly runsLatest: boolean
   /** Calls one of Effect's handlers. */
   readonly call: (tag: "run" | "start") => Effect.Effect<void>
 }
@@ -106,7 +105,7 @@ export const make = Effect.fnUntraced(function* (ownership: Ownership, failures:
       return yield* skip(`${describeTimes([at, ...(yield* missed)])}, ${becauseLate}`)
     const nowMs = yield* Clock.currentTimeMillis
     if (
-      each.runsLatest &&
+      runsLatest(each) &&
       mayBeReplaced(stored?.document) &&
       Cron.next(cron, at).getTime() <= nowMs
     ) {
@@ -116,23 +115,63 @@ export const make = Effect.fnUntraced(function* (ownership: Ownership, failures:
     }
     yield* perform(each, stored)
     const times = yield* missed
-    if (nowMs - at.getTime() > Duration.toMillis(schedule.skipIfOlderThan))
+    if (isTooOld(each, nowMs))
       yield* report(name, id, `${describeTimes([at, ...times])}, because of skipIfOlderThan`)
     else if (times.length > 0) yield* report(name, id, `${describeTimes(times)}, ${becauseLate}`)
   })
 
   const prepare = ({ protocol, type }: Parameters<Guard>[1]) => {
     const schedule = Context.getOrUndefined(protocol.annotations, ClusterCron.CronSchedule)
-    return schedule === undefined ? Effect.void : fixZone(type.slice(cronPrefix.length), schedule)
+    if (schedule === undefined) return Effect.void
+    const name = type.slice(cronPrefix.length)
+    return Effect.andThen(liftDefaultLimit(name, schedule), fixZone(name, schedule))
   }
   return { prepare, guard: guardOf(run), skipCount: () => skipCount }
 })
+
+/** A `ClusterCron` with a limit of its own runs the stored time, as Effect documents. */
+const runsLatest = ({ schedule }: Run) => Duration.equals(schedule.skipIfOlderThan, noLimit)
+
+const isTooOld = ({ at, schedule }: Run, nowMs: number) =>
+  nowMs - at.getTime() > Duration.toMillis(schedule.skipIfOlderThan)
+
+/**
+ * By default, Effect skips a run that is a day late (WF126). A program may also have chosen that limit, so it is lifted
+ * only where the latest missed time is always within it.
+ */
+const liftDefaultLimit = (name: string, schedule: Run["schedule"]) =>
+  Effect.sync(() => {
+    const { calculateNextRunFromPrevious: runsAll, cron, skipIfOlderThan } = schedule
+    if (!Duration.equals(skipIfOlderThan, Duration.days(1))) return
+    if (runsAll || cron.days.size + cron.months.size + cron.weekdays.size > 0)
+      throw new Error(
+        `the ClusterCron ${name} would skip a run that is a day late; to run it however late, add skipIfOlderThan: "10000 days". To skip it, give another limit than the default of one day, such as "25 hours"`
+      )
+    Object.assign(schedule, { skipIfOlderThan: noLimit })
+  })
+
+/** Effect runs `execute` in the first child of its handler, and only logs its failure. */
+const notingFailure = (message: Message, run: Effect.Effect<void>) =>
+  Effect.withFiber((handler) => {
+    let child: unknown
+    const own: Supervisor = {
+      onStart: (fiber, parent) => void (parent === handler && (child ??= fiber)),
+      onEnd: (fiber, exit) => {
+        if (fiber === child && Exit.isFailure(exit) && !Exit.hasInterrupts(exit))
+          message.failure = textOfCause(exit.cause, undefined)
+      },
+      onBlock: () => {},
+      onUnblock: () => {}
+    }
+    const outer = handler.getRef(Supervisor)
+    return Effect.provideService(run, Supervisor, outer ? combine(outer, own) : own)
+  })
 
 /** Gives each run of a cron job to `run`, in place of Effect's handler. */
 const guardOf =
   (run: (each: Run) => Effect.Effect<unknown, never, Sharding>): Guard =>
   (handlers, entity) =>
-    Effect.map(RunsLatest, (runsLatest): Handlers => {
+    Effect.sync((): Handlers => {
       const schedule = Context.getOrUndefined(entity.protocol.annotations, ClusterCron.CronSchedule)
       if (schedule === undefined) return handlers
       return {
@@ -141,7 +180,6 @@ const guardOf =
           run({
             entity,
             schedule,
-            runsLatest,
             id: String(request.requestId),
             at: dateOf((request.payload as { dateTime: DateTime.Utc }).dateTime.epochMilliseconds),
             call: (tag) => handlers[tag]!(request) as Effect.Effect<void>
@@ -153,19 +191,23 @@ const guardOf =
 const makePerform = Effect.fnUntraced(function* (ownership: Ownership, failures: Failures) {
   const { documents } = yield* Database
   const writerOf = yield* makeWriter(ownership)
-  return Effect.fnUntraced(function* (
-    { call, id, runsLatest }: Run,
-    stored: Found<Request> | undefined
-  ) {
+  return Effect.fnUntraced(function* (each: Run, stored: Found<Request> | undefined) {
+    const { call, id, schedule } = each
+    // Otherwise all runs are messages to one entity, where a failed one would hold up the others.
+    const mayStay = !schedule.calculateNextRunFromPrevious
     const message = (yield* CurrentMessage)!
     message.isRetry = stored?.document.retries !== undefined
-    if (runsLatest && stored !== undefined && !stored.document.hasBegun) {
+    if (runsLatest(each) && stored !== undefined && !stored.document.hasBegun) {
       const marking = documents.execute(updateOf(stored, { set: { hasBegun: true } }))
       // Without the mark, a crash could let a later time replace this run.
       yield* Effect.ignore(marking)
     }
     const current: { write?: Write | undefined } = { write: writerOf(message) }
-    yield* call("run").pipe(
+    const isSkipped = isTooOld(each, yield* Clock.currentTimeMillis)
+    if (isSkipped && mayStay && message.isRetry)
+      message.failure = "it cannot be retried, because it is older than skipIfOlderThan"
+    const running = mayStay && !isSkipped ? notingFailure(message, call("run")) : call("run")
+    yield* running.pipe(
       Effect.provideService(CurrentRun, current),
       Effect.ensuring(Effect.sync(() => (current.write = undefined)))
     )
