@@ -124,27 +124,60 @@ simulated("[WF77] a branch that a caught failure has ended gets no further in a 
 )
 
 long(simulated)(
-  "[WF77] an activity that never ends holds a failed run for 30 s, and that is logged",
+  "[WF77] [WF124] an activity that never ends holds a failed run for 30 s, and is listed as failed",
   () =>
     Effect.gen(function* () {
-      const { logs, outcome, run } = yield* start(together(verdict, call("poll", 500_000)))
+      const { id, outcome, run } = yield* start(together(verdict, call("poll", 500_000)))
       yield* run(decline)
       const fromMs = yield* Clock.currentTimeMillis
       yield* outcome
       assert.closeTo((yield* Clock.currentTimeMillis) - fromMs, 30_000, 500)
-      assert.match(logs.join(), /"poll" is interrupted 30 s after its branch has ended/)
+      const poll = (yield* run(describeRun(id))).steps.find(({ name }) => name === "poll")
+      assert.include(poll?.cause, "interrupted 30 s after its branch had ended")
     })
 )
 
-simulated("[WF77] a step that a deploy has removed is reported when its run fails", () =>
-  Effect.gen(function* () {
-    const { deploy, logs, outcome, run } = yield* start(
-      Effect.andThen(undoable("old", step("old")), verdict)
+const failedCompensations = (id: string) =>
+  Effect.map(describeRun(id), ({ steps }) =>
+    steps.filter(({ kind, state }) => kind === "compensation" && state === "failed")
+  )
+
+simulated.each(["fails", "is cancelled"])(
+  "[WF124] a step that a deploy has removed can be compensated later, if its run %s",
+  Effect.fnUntraced(function* (ending) {
+    const kept = undoable("kept", step("kept"))
+    const { deploy, id, program, run } = yield* start(
+      Effect.all([kept, undoable("old", step("old")), verdict])
     )
-    yield* deploy(Flow.toLayer(() => verdict))
+    yield* deploy(Flow.toLayer(() => Effect.andThen(kept, verdict)))
+    yield* run(ending === "fails" ? decline : Flow.interrupt(id))
+    yield* Effect.sleep("15 seconds")
+    const [failed] = yield* run(failedCompensations(id))
+    assert.include(failed?.cause, `no longer reaches its step "old"`)
+    assert.deepEqual(yield* run(written), ["kept", "old", "undo kept"])
+    if (ending === "fails") assert.equal(yield* Effect.flip(run(Flow.execute(payload))), "declined")
+    yield* deploy(program)
+    yield* run(
+      Client.use((client) => client.call(SteerRun, { workflow: "Flow", id, action: "retry" }))
+    )
+    yield* run(untilState(id, ending === "fails" ? "failed" : "cancelled"))
+    assert.deepEqual(yield* run(written), ["kept", "old", "undo kept", "undo old"])
+  })
+)
+
+simulated("[WF77] signals that nobody awaits hide no compensation", () =>
+  Effect.gen(function* () {
+    const [Late, spares] = [DurableDeferred.make("late"), [..."abcdefghijklmnopqrst"]]
+    const late = undoable("late", DurableDeferred.await(Late))
+    const { logs, outcome, run } = yield* start(Effect.andThen(race(late, nap(100)), verdict))
+    for (const signal of [...spares.map((name) => DurableDeferred.make(name)), Late]) {
+      const token = yield* run(
+        DurableDeferred.tokenFromPayload(signal, { workflow: Flow, payload })
+      )
+      yield* run(DurableDeferred.succeed(signal, { token, value: undefined }))
+    }
     yield* run(decline)
-    assert.deepEqual(yield* outcome, ["declined", ["old"]])
-    assert.match(logs.join(), /cannot compensate its step "old"/)
+    assert.deepEqual([yield* outcome, logs], [["declined", ["undo late"]], []])
   })
 )
 
@@ -200,13 +233,13 @@ simulated("[WF92] an activity that adds a compensation runs once, and holds the 
   })
 )
 
-simulated("[WF92] a name that the compensations of a race share is logged", () =>
+simulated("[WF92] a name that the compensations of a race share fails one of them", () =>
   Effect.gen(function* () {
     const body = Effect.andThen(race(reserve("a", 0), reserve("b", 500)), verdict)
-    const { logs, outcome, run } = yield* start(body)
+    const { id, outcome, run } = yield* start(body)
     yield* run(decline)
     yield* Effect.exit(outcome)
-    assert.include(logs.join(), `"put back"`)
+    assert.include((yield* run(failedCompensations(id)))[0]?.cause, "StepNameReused")
   })
 )
 

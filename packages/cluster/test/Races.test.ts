@@ -1,5 +1,5 @@
 /** What a replay would repeat, or decide differently, in the body of a workflow. */
-import { Client, SummarizeWork } from "@distri/core"
+import { Client, SteerRun, SummarizeWork } from "@distri/core"
 import { assert } from "@effect/vitest"
 import { Effect, Fiber, FiberSet, Layer, Schema, Stream } from "effect"
 import { ClusterSchema, Entity } from "effect/cluster"
@@ -131,8 +131,7 @@ for (const [what, body, name] of [
   ["a message", Effect.timeout(ring, 9000), "the message Till.Ring"],
   ["a job", Effect.timeout(DurableQueue.process(Labels, { id: "a" }), 9000), `the queue "labels"`],
   ["a nested branch", Effect.timeout(together(call("a"), Effect.void), 9000), `the step "a"`],
-  ["a durable race", Effect.timeout(durableRace(call("a"), nap(9000)), 9000), `the race "first"`],
-  ["a compensation", inCompensation(Effect.timeout(call("a"), 9000)), `the step "a"`]
+  ["a durable race", Effect.timeout(durableRace(call("a"), nap(9000)), 9000), `the race "first"`]
 ] as const)
   simulated(`[WF105] an unrecorded race is refused: ${what}`, () =>
     Effect.gen(function* () {
@@ -141,6 +140,25 @@ for (const [what, body, name] of [
       assert.deepEqual(awaited, [name])
     })
   )
+
+simulated("[WF124] a compensation with an unrecorded race fails, and the others run", () =>
+  Effect.gen(function* () {
+    const last = Flow.withCompensation(step("pay"), () => step("refund"))
+    const bodyWith = (undo: Body) => Effect.andThen(last, inCompensation(undo))
+    const { deploy, ids, run } = yield* start(bodyWith(Effect.race(step("undo"), Effect.never)))
+    const id = ids[0]!
+    const { state, steps } = yield* run(describeRun(id))
+    assert.equal(state, "failed")
+    assert.include(steps.map(({ cause }) => cause).join(), `the step "undo" inside a timeout`)
+    assert.deepEqual(yield* run(written), ["pay", "pay", "refund", "refund"])
+    yield* deploy(programOf(bodyWith(step("undo"))))
+    yield* run(
+      Client.use((client) => client.call(SteerRun, { workflow: "Flow", id, action: "retry" }))
+    )
+    yield* run(untilState(id, "failed"))
+    assert.deepEqual(yield* run(written), ["pay", "pay", "refund", "refund", "undo"])
+  })
+)
 
 const timed = Effect.ignore(Effect.timeout(Effect.andThen(ring, call("inner", 900)), 500))
 const inFiberSet = Effect.flatMap(FiberSet.makeRuntime<any>(), (fork) =>

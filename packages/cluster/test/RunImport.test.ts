@@ -22,9 +22,9 @@ const until = (id: string, state: string) => untilState(id, state, "Order")
 const stateOf = (id: string) => Effect.map(describeRun(id, "Order"), ({ state }) => state)
 const untilImported = eventually(leftovers, (count) => count === 0)
 
-/** On PostgreSQL, in real time, the engine warns of its server's settings, and Effect may find no runner for a moment. */
+/** On PostgreSQL, in real time, the engine warns of its server's settings. */
 const ownOf = (logs: ReadonlyArray<string>) =>
-  logs.filter((line) => !/commits wait for no standby|^No healthy runners available$/.test(line))
+  logs.filter((line) => !line.includes("commits wait for no standby"))
 
 /** A cloud that has the documents, and no runner yet. */
 const cloudWith = Effect.fnUntraced(function* (

@@ -356,7 +356,10 @@ long(simulated)("[WF34] a block waits while the database is full, and says so", 
   Effect.gen(function* () {
     const { deploy, logs, run } = yield* makeCloud({ maxBytes: 100_000 })
     const notes = (yield* run(Client)).collection(Notes)
-    const fill = notes.add({ _id: "ballast", text: "x".repeat(100_000) })
+    const execute = Effect.orDie(
+      Effect.asVoid(notes.add({ _id: "ballast", text: "x".repeat(100_000) }))
+    )
+    const fill = Activity.make({ name: "fill", execute })
     yield* deploy(inWorkflow.layer(Effect.andThen(fill, note("later"))))
     yield* run(inWorkflow.start)
     yield* until(() => logs.some((line) => /transact in the workflow Flow waits.*full/.test(line)))

@@ -162,9 +162,11 @@ const stepsOf = (witness: Witness) => {
       block(name, () => witness.executes(name))
     )
   const sleep = Effect.fnUntraced(function* (name: string, { sleepMs }: Step) {
-    witness.fallsAsleep(name, yield* Clock.currentTimeMillis)
+    // Not the time that the journal stores for the body.
+    const clock = yield* Clock.Clock
+    witness.fallsAsleep(name, clock.currentTimeMillisUnsafe())
     yield* DurableClock.sleep({ name, duration: sleepMs, inMemoryThreshold: 0 })
-    witness.wakes(name, yield* Clock.currentTimeMillis, sleepMs)
+    witness.wakes(name, clock.currentTimeMillisUnsafe(), sleepMs)
     return "slept"
   })
   const againstSleep =

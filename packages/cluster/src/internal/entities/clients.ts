@@ -17,9 +17,10 @@ import type * as Rpc from "effect/rpc/Rpc"
 import { CurrentHeaders } from "effect/rpc/RpcClient"
 import * as Stream from "effect/Stream"
 import * as ExactValues from "./exactValues.ts"
+import { inEngine, streamInEngine } from "../workflows/determinism.ts"
 import { refuseIfRaced } from "../workflows/races.ts"
 import { asPartOfRun, bodyOf, refuseRepeat } from "../workflows/replay.ts"
-import type { Entities } from "./entities.ts"
+import { discardHeader, type Entities } from "./entities.ts"
 import { suspendIfUnreadable } from "./unreadable.ts"
 
 interface Options {
@@ -41,14 +42,18 @@ export const guard = (
     Effect.asVoid(Effect.catchTag(storage.saveRequest(message), "MalformedMessage", Effect.die))
 
   const guardCall = (
-    entity: Entity.Any,
+    given: Entity.Any,
     id: string,
     tag: string,
     send: (...args: Array<never>) => Call
   ) => {
+    const entity = ExactValues.entity(given)
     const rpc = entity.protocol.requests.get(tag) as Rpc.AnyWithProps
+    const mayFail =
+      (given.protocol.requests.get(tag) as Rpc.AnyWithProps)?.errorSchema.ast._tag !== "Never"
     const name = `${entity.type}.${tag}`
-    return (payload: unknown, options: CallOptions) => {
+    return (payload: unknown, asked: CallOptions) => {
+      const options = asked?.discard && mayFail ? markedAsDiscarded(asked) : asked
       const call = send(payload as never, options as never)
       const isEffect = Effect.isEffect(call)
       const guarded = Effect.withFiber<Call>(({ context }) => {
@@ -65,9 +70,9 @@ export const guard = (
       return isEffect
         ? Effect.andThen(
             check,
-            refuseIfRaced("message", name, asPartOfRun(Effect.flatten(guarded as never)))
+            inEngine(refuseIfRaced("message", name, asPartOfRun(Effect.flatten(guarded as never))))
           )
-        : Stream.unwrap(Effect.andThen(check, guarded) as never)
+        : streamInEngine(Stream.unwrap(Effect.andThen(check, guarded) as never))
     }
   }
 
@@ -86,13 +91,18 @@ export const guard = (
             get: (client, tag) => {
               const method: unknown = Reflect.get(client, tag)
               return typeof method === "function"
-                ? guardCall(ExactValues.entity(entity) as never, id, String(tag), method as never)
+                ? guardCall(entity as never, id, String(tag), method as never)
                 : method
             }
           })
       )
   }
 }
+
+const markedAsDiscarded = (options: NonNullable<CallOptions>): CallOptions => ({
+  ...options,
+  headers: Headers.set(Headers.fromInput(options.headers), discardHeader, "1")
+})
 
 const requestOf = Effect.fnUntraced(function* (
   sharding: Sharding["Service"],

@@ -3,6 +3,9 @@
  * stored requests the node can read. It also puts Distri's guards around their handlers.
  */
 import { unshared } from "@distri/core/rpc/codec/unshared"
+import { logFailure } from "@distri/core/rpc/databaseFull"
+import { keepDefect } from "@distri/core/rpc/FailureSink"
+import * as Cause from "effect/Cause"
 import { Abandon, Persisted } from "effect/cluster/ClusterSchema"
 import * as Entity from "effect/cluster/Entity"
 import type { Sharding } from "effect/cluster/Sharding"
@@ -160,6 +163,21 @@ export const make = (ownership: Ownership) => {
 export const describeType = (type: string): string =>
   type.startsWith(cronPrefix) ? `cron job ${type.slice(cronPrefix.length)}` : `entity ${type}`
 
+/** Marks a message whose sender does not wait for the reply. */
+export const discardHeader = "distri-discard"
+
+/** Nobody else would see the error of such a message (WF125). */
+const logIfDiscarded =
+  (name: string, { address, headers, payload }: Entity.Request<never>) =>
+  <A, E, R>(work: Effect.Effect<A, E, R>) =>
+    headers[discardHeader] === undefined
+      ? work
+      : Effect.tapError(work, (error) => {
+          const cause = Cause.fail(error)
+          const line = `the message ${name} to ${JSON.stringify(address.entityId)} has failed, and no sender awaits its reply`
+          return logFailure(name, keepDefect(line, { cause, service: name, payload }), cause)
+        })
+
 /** Provides `CurrentMessage`. */
 const withMessage: Guard = (handlers, { protocol, type: entityType }) =>
   Effect.map(Entity.CurrentAddress, ({ shardId }) => {
@@ -168,9 +186,10 @@ const withMessage: Guard = (handlers, { protocol, type: entityType }) =>
     const handle = (tag: string) => (request: Entity.Request<never>) => {
       const id = String(request.requestId)
       const message = { id, shard, entityType, tag, used: new Set<string>() }
+      const logged = logIfDiscarded(`${entityType}.${tag}`, request)
       return Rpc.wrapMap(handlers[tag]!(request), (work: object) =>
         Effect.isEffect(work)
-          ? Effect.provideService(work, CurrentMessage, message)
+          ? Effect.provideService(logged(work), CurrentMessage, message)
           : Stream.provideService(work as Stream.Stream<unknown>, CurrentMessage, message)
       )
     }

@@ -207,18 +207,14 @@ export const asLongPoll = Effect.fnUntraced(function* (
 
 /**
  * A stopping runner releases each of its 300 shards by a write of its own, so that others take over early. This one
- * leaves them to the `releaseAll` that follows (DA24). If it is the last, it is spared Effect's warning that none is left.
+ * leaves them to the `releaseAll` that follows (DA24).
  */
 const withQuickStop = (
   storage: RunnerStorage.RunnerStorage["Service"]
 ): RunnerStorage.RunnerStorage["Service"] => {
   let isStopping = false
-  let runners: Effect.Success<typeof storage.getRunners> = []
   return {
     ...storage,
-    getRunners: Effect.map(storage.getRunners, (found) =>
-      isStopping && found.length === 0 ? runners : (runners = found)
-    ),
     register: (...given) =>
       Effect.suspend(() => {
         isStopping = false

@@ -10,8 +10,10 @@ import { RunnerStorage } from "effect/cluster/RunnerStorage"
 import * as Sharding from "effect/cluster/Sharding"
 import * as ShardingConfig from "effect/cluster/ShardingConfig"
 import * as Effect from "effect/Effect"
+import { flow } from "effect/Function"
 import * as Latch from "effect/Latch"
 import * as Layer from "effect/Layer"
+import * as Logger from "effect/Logger"
 import * as Option from "effect/Option"
 import type * as Schema from "effect/Schema"
 import { WorkflowEngine } from "effect/workflow/WorkflowEngine"
@@ -20,6 +22,7 @@ import * as RunImport from "../runImport/start.ts"
 import { withoutLostJobs } from "../jobs/consumer.ts"
 import * as JobRetention from "../jobs/retention.ts"
 import * as Queues from "../jobs/queueStore.ts"
+import { inEngine } from "../workflows/determinism.ts"
 import * as JournalEngine from "../workflows/engine.ts"
 import * as JournalOperator from "../workflows/operator.ts"
 import * as JournalRetention from "../workflows/retention.ts"
@@ -58,6 +61,18 @@ const findWork: FindWork = (node, context) =>
 const warnWhileWaiting = Effect.logWarning(
   "entities and workflows wait until the database accepts writes; check that a majority of the nodes runs"
 ).pipe(Effect.delay("10 seconds"), Effect.forever)
+
+/** Effect warns whenever the last runner stops. A runner that loses its lease has warnings of its own. */
+const withoutLastRunnerWarning = Layer.effect(
+  Logger.CurrentLoggers,
+  Effect.map(Logger.CurrentLoggers, (loggers) => {
+    const filtered = Logger.make((options) => {
+      if ((options.message as Array<unknown>)[0] === "No healthy runners available") return
+      for (const logger of loggers) logger.log(options)
+    })
+    return new Set([filtered])
+  })
+)
 
 export const makeParts = Effect.fnUntraced(function* ({
   bytesMax,
@@ -129,17 +144,18 @@ export const make = Effect.fnUntraced(function* (settings: Settings) {
     yield* Operator.start(forOperator, cron.skipCount, runs)
   })
 
+  const offer = flow(queues.store.offer, inEngine)
   const guardSharding = (sharding: Sharding.Sharding["Service"]) => ({
     ...sharding,
     ...Clients.guard(sharding, parts),
     registerEntity: entities.register(sharding, cron)
   })
   const layer = Layer.effectDiscard(start).pipe(
-    Layer.provideMerge([engine, Queues.layer(queues.store, parts.queueSchemas)]),
+    Layer.provideMerge([engine, Queues.layer({ ...queues.store, offer }, parts.queueSchemas)]),
     Layer.provideMerge(Layer.succeed(Blocks, yield* makeBlocks(parts.ownership, findWork))),
     Layer.provideMerge(Layer.effect(Sharding.Sharding, Sharding.Sharding.useSync(guardSharding))),
     Layer.provide(RunnerServer.layer),
-    Layer.provideMerge(Sharding.layer),
+    Layer.provideMerge(Layer.provide(Sharding.layer, withoutLastRunnerWarning)),
     Layer.provideMerge(StoredReplies.layer(parts.reads, messages.awaitEnd)),
     Layer.provideMerge(Layer.succeed(MessageStorage, storage)),
     Layer.provide([

@@ -2,6 +2,7 @@
  * What this package uses of Effect beyond its public API: the names under which Effect stores work, and the state of a
  * scope. The names are in stored data, so they must not follow a change in Effect. `effectProbes.ts` detects one (OP4).
  */
+import * as Context from "effect/Context"
 import * as Scope from "effect/Scope"
 
 /** To Effect, a run is an entity of the type `Workflow/NAME`. */
@@ -24,6 +25,12 @@ export const racePrefix = "raceAll/"
 export const timerType = "Workflow/-/DurableClock"
 /** The field of an old run's payload that names its first parent. */
 export const parentKey = "~effect/cluster/ClusterWorkflowEngine/payloadParentKey"
+
+/** `HttpClient.TracerDisabledWhen`, without loading that module. A client calls it before each request, unless tracing is off. */
+export const OnHttpRequest = Context.Reference<(request: unknown) => boolean>(
+  "effect/http/HttpClient/TracerDisabledWhen",
+  { defaultValue: () => () => false }
+)
 
 export const isClosed = (scope: Scope.Scope | undefined): boolean => scope?.state._tag === "Closed"
 

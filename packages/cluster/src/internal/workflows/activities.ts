@@ -21,6 +21,7 @@ import { hashOfWrites, shorten } from "../storage/envelopes.ts"
 import type { CheckQuota } from "../storage/quota.ts"
 import type { Ownership } from "../leases/runnerStorage.ts"
 import * as Transaction from "../storage/transaction.ts"
+import { advance, withoutHttpGuard } from "./determinism.ts"
 import { refuseIfRaced } from "./races.ts"
 import { CurrentStep, describe, type Replay, retryMs } from "./replay.ts"
 import * as Steps from "./steps.ts"
@@ -94,9 +95,11 @@ export const make = ({ checkQuota, ownership, store, version }: Options) => {
       const step = underWay.during(execute(place, activity, attempt, _id))
       const named = Steps.once(place, activity.name, attempt, step)
       return Effect.tap(refuseIfRaced("step", activity.name, named), (result) =>
-        result._tag === "Complete"
-          ? Steps.hand(place, _id, Exit.isFailure(result.exit))
-          : awaitInMemory(place, _id)
+        Effect.withFiber((fiber): Effect.Effect<unknown> => {
+          if (result._tag !== "Complete") return awaitInMemory(place, _id)
+          advance(fiber, place.replay.steps.get(_id)!)
+          return Steps.hand(place, _id, Exit.isFailure(result.exit))
+        })
       )
     })
 }
@@ -120,29 +123,46 @@ const awaitTurn = (place: Steps.Place, id: string): Effect.Effect<void> => {
 const runApart = (store: Store.Store, place: Steps.Place, activity: AnyActivity, start: Start) => {
   const { instance, isInActivity, replay } = place
   const isBlock = Context.get(activity.annotations, IsBlock)
+  let isGivenUp = false
   const leave = (fiber: Fiber.Fiber<unknown>) => {
     const isSuspending = replay.instance.suspended
     if (replay.isHalted || (isSuspending && instance === replay.instance)) return Effect.void
     if (isInActivity || start.name.startsWith(sleepPrefix)) return Fiber.interrupt(fiber)
     start.isLate = !isSuspending
     replay.interrupted.add(start._id)
-    const giveUp = Effect.logWarning(
-      `in ${describe(replay.run)}, "${start.name}" is interrupted ${graceMs / 1000} s after its branch has ended, and nothing compensates it; let it end sooner, as with Effect.timeout inside the activity`
-    ).pipe(Effect.andThen(Fiber.interrupt(fiber)))
+    const giveUp = Effect.suspend(() => ((isGivenUp = true), Fiber.interrupt(fiber)))
     const watch = Effect.flatMap(Effect.timeoutOption(Fiber.await(fiber), graceMs), (exit) =>
       exit._tag === "None" ? giveUp : Effect.void
     )
     return isBlock ? Effect.void : Effect.asVoid(Effect.forkDetach(watch))
   }
-  return replay.underWay
-    .start({ id: start._id, isBlock }, perform(store, place, activity, start))
-    .pipe(
-      Effect.flatMap((fiber) =>
-        Effect.onInterrupt(Effect.interruptible(Fiber.join(fiber)), () => leave(fiber))
-      ),
-      Effect.uninterruptible
-    )
+  const performing = Effect.onInterrupt(perform(store, place, activity, start), () =>
+    isGivenUp ? listAsFailed(store, replay, start) : Effect.void
+  )
+  return replay.underWay.start({ id: start._id, isBlock }, performing).pipe(
+    Effect.flatMap((fiber) =>
+      Effect.onInterrupt(Effect.interruptible(Fiber.join(fiber)), () => leave(fiber))
+    ),
+    Effect.uninterruptible
+  )
 }
+
+/** Like an activity that has failed, it has no result to compensate (WF124). No replay reads this entry. */
+const listAsFailed = Effect.fnUntraced(function* (
+  store: Store.Store,
+  replay: Replay,
+  start: Store.Step
+) {
+  const defect = `it was interrupted ${graceMs / 1000} s after its branch had ended, and nothing compensates it; let it end sooner, as with Effect.timeout inside the activity`
+  yield* Effect.logError(`in ${describe(replay.run)}, "${start.name}" has failed: ${defect}`)
+  yield* Steps.record(store, replay, {
+    ...start,
+    _id: Store.stepId(replay.run._id, "x", `${start.startedAt}/${start.name}`),
+    kind: "activity",
+    endedAt: yield* Clock.currentTimeMillis,
+    exit: JSON.stringify({ _tag: "Failure", cause: [{ _tag: "Die", defect }] })
+  })
+})
 
 /** Runs the activity once. Returns its suspension. Otherwise the journal has its result, unless that was refused. */
 const perform = Effect.fnUntraced(function* (
@@ -168,6 +188,7 @@ const perform = Effect.fnUntraced(function* (
   )
   const result = yield* Workflow.intoResult(execution).pipe(
     Effect.provideContext(context),
+    withoutHttpGuard,
     Effect.onExit(() => Effect.sync(() => void (buffer.isOpen = false)))
   )
   // A block of `transact` has committed its result with its writes.

@@ -9,7 +9,9 @@ import type { SingleOperation } from "@distri/store/command/Command"
 import { Sharding } from "effect/cluster/Sharding"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
+import { flow } from "effect/Function"
 import * as Option from "effect/Option"
+import * as Record from "effect/Record"
 import { Supervisor } from "effect/Supervisor"
 import type * as Workflow from "effect/workflow/Workflow"
 import * as WorkflowEngine from "effect/workflow/WorkflowEngine"
@@ -19,6 +21,7 @@ import type { CheckQuota } from "../storage/quota.ts"
 import type { Ownership } from "../leases/runnerStorage.ts"
 import * as Activities from "./activities.ts"
 import { makeWrite, orDie } from "./callers.ts"
+import { inEngine } from "./determinism.ts"
 import { refuseIfRaced } from "./races.ts"
 import type { Scheduler } from "./scheduler.ts"
 import { expand } from "./shrunk.ts"
@@ -36,6 +39,7 @@ export interface Options {
   readonly shardGroups: ReadonlyArray<string>
 }
 
+type Call = (...args: Array<unknown>) => Effect.Effect<unknown>
 type Engine = WorkflowEngine.WorkflowEngine["Service"]
 
 export const make = Effect.fnUntraced(function* (options: Options) {
@@ -90,7 +94,11 @@ export const make = Effect.fnUntraced(function* (options: Options) {
       }),
     execute: (workflow, given) => start(workflow, given)
   } as WorkflowEngine.Encoded)
-  const engine = { ...members, execute, register } as unknown as Engine
+  const calls = { ...members, execute } as unknown as Record<string, Call>
+  const engine = {
+    ...Record.map(calls, (call) => flow(call, inEngine)),
+    register
+  } as unknown as Engine
   return engine
 })
 

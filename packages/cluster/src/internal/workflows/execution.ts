@@ -23,6 +23,7 @@ import { WorkflowInstance } from "effect/workflow/WorkflowEngine"
 import { ownPayload } from "../storage/ownPayload.ts"
 import * as Children from "./children.ts"
 import type { Compensation, Finalizer } from "./compensations.ts"
+import { servicesOf } from "./determinism.ts"
 import { watching } from "./digests.ts"
 import type { Journal } from "./pass.ts"
 import type { Owner } from "./owner.ts"
@@ -47,7 +48,8 @@ export const execute = (
   const { definition, instance, run, underWay } = replay
   const body = Effect.withFiber((fiber) => {
     replay.opsBeforeYield = fiber.cache.maxOpsBeforeYield
-    const services = Context.make(MaxOpsBeforeYield, bodyOpsMax).pipe(
+    const services = servicesOf(owner.store, replay, fiber).pipe(
+      Context.add(MaxOpsBeforeYield, bodyOpsMax),
       Context.add(WebCrypto, watching(fiber.getRef(WebCrypto), underWay))
     )
     const { workflow } = definition
@@ -105,7 +107,8 @@ const conclude = Effect.fnUntraced(function* (
       ? yield* replay.untilHalted(unwind(owner, replay, body, ending === "is cancelled"))
       : Exit.succeed(undefined)
   const journal = Exit.isSuccess(unwound) ? unwound.value : undefined
-  for (const compensation of compensations.inOrder(journal ?? new Map()))
+  const unknown = replay.unreached.map((step) => unknownCompensationOf(replay, step, ending))
+  for (const compensation of [...unknown, ...compensations.inOrder(journal ?? new Map())])
     yield* Scope.addFinalizerExit(instance.scope, watched(replay, compensation))
   if (Exit.isFailure(unwound)) replay.halt()
   if (Exit.isFailure(unwound) && Exit.hasDies(unwound))
@@ -115,6 +118,25 @@ const conclude = Effect.fnUntraced(function* (
   instance.interrupted = ending === "is cancelled"
   return yield* instance.interrupted ? Effect.interrupt : exit
 })
+
+/**
+ * It is listed as failed, so that an operator can retry it under a release that reaches the step (WF124). A failed run
+ * keeps its own error. A cancelled run fails, since it would otherwise be deleted.
+ */
+const unknownCompensationOf = (
+  { compensations, instance }: Replay,
+  { _id: after, name }: Store.Step,
+  ending: ReturnType<typeof endingOf>
+): Compensation => {
+  const issue = `the body no longer reaches its step "${name}", so a compensation of that step cannot run; restore the step for old runs, let them skip steps that were added before it, and retry the run. If the step needs no compensation, delete the run`
+  const cause = Cause.die(new Error(issue))
+  const fail =
+    ending === "fails"
+      ? Effect.sync(() => void compensations.failed.push({ after, cause }))
+      : Effect.failCause(cause)
+  const finalizer = () => (instance.abandoned ? Effect.void : fail)
+  return { after, executions: new Set(), hasMoved: false, finalizer }
+}
 
 /** Effect's sharding is stopping, and has ended a call to an entity. */
 const isAbandoned = ({ reasons }: Cause.Cause<unknown>) =>
@@ -179,7 +201,8 @@ const watched =
     const { compensations, instance, missed, steps } = replay
     compensations.running = compensation
     compensations.lastResult = ""
-    return Effect.onError(replay.compensate(compensation.finalizer(exit)), (cause) =>
+    const undo = replay.compensate(compensation.finalizer(exit), Exit.isFailure(exit))
+    return Effect.onError(undo, (cause) =>
       Effect.sync(() => {
         if (isAbandoned(cause)) replay.halt()
         // One that a branch of a race has added suspends a copy of the instance, and not the run.

@@ -9,14 +9,12 @@ import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import { jobPrefix, racePrefix, retryPrefix, sleepPrefix } from "../storage/effectInternals.ts"
 import { type Journal, Pass, type Search } from "./pass.ts"
-import { describe, type Replay } from "./replay.ts"
+import type { Replay } from "./replay.ts"
 import * as Store from "./store.ts"
 
 /** How long a body may take between two steps on its way to a goal. Shorter, once a pass has waited in vain. */
 const [patienceMs, shortPatienceMs] = [5000, 100]
 const pollMs = 10
-/** Anybody may send a signal that the body never awaits, and each costs a few passes. */
-const strangeSignalsMax = 10
 
 const hasEffect = (step: Store.Step): boolean => {
   if (step.isNested === true || Store.isCompensation(step)) return false
@@ -51,30 +49,25 @@ export const recall = Effect.fnUntraced(function* (
   const missed = missedOf(replay, journal)
   const search: Search = { journal, missed, held: new Set(), isRetry: false }
   let isPatient = true
-  let strangeSignals = 0
-  while (missed.size > 0 && !replay.isHalted && strangeSignals < strangeSignalsMax) {
+  let countAtGoal = 0
+  while (missed.size > 0 && !replay.isHalted) {
     const pass = new Pass(search)
     const [goal, count, { held, isRetry }] = [pass.goal!, missed.size, search]
+    if (!isRetry) countAtGoal = count
     if (yield* runPass(replay, pass, body, isPatient)) isPatient = false
     if (missed.size < count || replay.isHalted) continue
     const { culprit } = pass
     if (!isRetry) search.isRetry = true
     // A result that was stored before the goal began may have reached the body later.
     else if (culprit !== undefined && !held.has(culprit)) held.add(culprit)
+    // Only signals are left, and the passes for all of them are the same. So the body awaits none of them.
+    else if (goal.kind === "signal" && missed.size === countAtGoal) break
     else {
-      if (goal.kind === "signal") strangeSignals++
-      else
-        yield* Effect.logWarning(
-          `${describe(replay.run)} cannot compensate its step "${goal.name}", which its body does not reach again; if that has an effect, undo it by hand, and keep removed steps for old runs`
-        )
+      if (goal.kind !== "signal") replay.unreached.push(goal)
       replay.compensations.met.add(goal._id)
       pass.reach(goal._id)
     }
   }
-  if (missed.size > 0 && !replay.isHalted)
-    yield* Effect.logWarning(
-      `${describe(replay.run)} has many signals that its body does not await, so ${missed.size} more are not searched for compensations; if one has an effect, undo it by hand`
-    )
   return journal
 })
 

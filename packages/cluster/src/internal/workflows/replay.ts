@@ -63,18 +63,9 @@ export const asPartOfRun = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Eff
 export const bodyOf = (context: Context.Context<never>): Replay | undefined =>
   Context.get(context, IsInActivity) ? undefined : Context.getOrUndefined(context, CurrentReplay)
 
-/**
- * Refuses `what` in a body, since each replay would repeat it (WF120). A compensation does it at least once, in its
- * turn (WF68): a refusal would come only once a run has failed, and would leave its steps in effect.
- */
+/** `Replay.refuseRepeat`, if this fiber runs a body or a compensation. */
 export const refuseRepeat = (what: string, fix: string): Effect.Effect<void> =>
-  Effect.withFiber(({ context }) => {
-    const replay = bodyOf(context)
-    if (replay === undefined) return Effect.void
-    if (!isClosed(replay.instance.scope))
-      return replay.refuse(`each replay of its body would ${what} again; ${fix}`)
-    return replay.areCompensationsPaused ? Effect.interrupt : Effect.void
-  })
+  Effect.withFiber(({ context }) => bodyOf(context)?.refuseRepeat(what, fix) ?? Effect.void)
 
 /** After a refusal that may pass, such as that of a database without a leader. */
 export const retryMs = 200
@@ -102,6 +93,8 @@ export class Replay {
   readonly interrupted = new Set<string>()
   /** The entries of the children whose result the body has awaited, and not got. */
   readonly awaitedChildren = new Set<string>()
+  /** The stored steps that no pass has reached, so that their compensations are unknown. */
+  readonly unreached: Array<Store.Step> = []
   readonly compensations: Compensations
   readonly underWay = new UnderWay(() => this.#interruptIfHalted())
   readonly timers = Scope.makeUnsafe()
@@ -129,6 +122,8 @@ export class Replay {
   /** The fiber of the body, of its unwinding, or of the latest compensation. */
   #fiber: Fiber.Fiber<unknown, unknown> | undefined
   #hasCompensationBegun = false
+  /** Of the latest compensation, if the run has failed or is cancelled. */
+  #undoing: { refusal?: Error } | undefined
   readonly #commit: Commit
 
   constructor(run: Store.Run, definition: Definition, commit: Commit, leaseCheck: SingleOperation) {
@@ -163,19 +158,34 @@ export class Replay {
   /**
    * Ends the body with a defect, and holds the run for a release without the mistake. Unlike a failure, that undoes
    * no step of a run which an earlier release has begun.
+   *
+   * A compensation with the mistake fails instead, so that the others still run (WF124).
    */
   refuse(mistake: string): Effect.Effect<never> {
     return Effect.suspend(() => {
-      this.unreadable ??= mistake
-      this.isHalted = true
-      this.instance.abandoned = true
+      const [undoing, fiber] = [this.#undoing, this.#fiber]
+      const what = undoing === undefined ? "is held" : "has a compensation that cannot run"
+      const error = new Error(`${describe(this.run)} ${what}: ${mistake}`)
+      if (undoing !== undefined) undoing.refusal ??= error
+      else {
+        this.unreadable ??= mistake
+        this.isHalted = true
+        this.instance.abandoned = true
+      }
       // A later turn, because an interruption would hide the defect. The body may catch that, or wait for a rival.
-      const halt = Effect.forkDetach(Effect.sync(() => this.halt()))
-      return Effect.andThen(
-        halt,
-        Effect.die(new Error(`${describe(this.run)} is held: ${mistake}`))
-      )
+      const stop = Effect.sync(() => (undoing ? fiber!.interruptUnsafe() : this.halt()))
+      return Effect.andThen(Effect.forkDetach(stop), Effect.die(error))
     })
+  }
+
+  /**
+   * Refuses `what` in the body, since each replay would repeat it (WF120). A compensation does it at least once, in its
+   * turn (WF68): a refusal would come only once a run has failed, and would leave its steps in effect.
+   */
+  refuseRepeat(what: string, fix: string): Effect.Effect<never> | undefined {
+    if (!isClosed(this.instance.scope))
+      return this.refuse(`each replay of its body would ${what} again; ${fix}`)
+    return this.areCompensationsPaused ? Effect.interrupt : undefined
   }
 
   cut(): void {
@@ -235,11 +245,15 @@ export class Replay {
   }
 
   /** A scope runs its finalizers uninterruptibly, so each compensation gets a fiber that a halt can end (WF107). */
-  compensate(compensation: Effect.Effect<void>): Effect.Effect<void> {
+  compensate(compensation: Effect.Effect<void>, isUndoing: boolean): Effect.Effect<void> {
     // An abandoned replay only releases resources, which must not be interrupted.
     if (this.instance.abandoned || Exit.isExit(compensation)) return compensation
     this.#hasCompensationBegun = true
-    return Effect.flatten(this.untilHalted(compensation))
+    const undoing: { refusal?: Error } = {}
+    this.#undoing = isUndoing ? undoing : undefined
+    return Effect.flatMap(this.untilHalted(compensation), (exit) =>
+      undoing.refusal === undefined ? exit : Effect.die(undoing.refusal)
+    )
   }
 
   /** Commits `operations`, and `changes` of the run, if the lease is live and the claim is this one (WF3). */

@@ -2,8 +2,8 @@
  * Finds a step name that a replay uses twice (WF16).
  *
  * Compensations come from several executions of the body, and one that follows no single step may be collected from
- * two of them (`compensations.ts`). So two are known to differ only if one execution has added both. If one has
- * moved, they are taken for the same.
+ * two of them (`compensations.ts`). So two of one name are taken for the same only if no execution has added
+ * both, and one of them has moved.
  */
 import type { Compensation } from "./compensations.ts"
 
@@ -12,19 +12,20 @@ export class StepNames {
   readonly #ofPasses = new Set<string>()
   readonly #ofCompensations = new Map<string, Set<Compensation>>()
 
-  /** Without `user`, the body takes it. `shared`: a compensation has it that may be the same as `user`. */
-  take(name: string, user: Compensation | undefined): "free" | "shared" | "reused" {
-    if (this.#ofBody.has(name)) return "reused"
+  /** Without `user`, the body takes it. False if the name is reused. */
+  take(name: string, user: Compensation | undefined): boolean {
+    if (this.#ofBody.has(name)) return false
     if (user === undefined) {
       this.#ofBody.add(name)
-      return "free"
+      return true
     }
     const users = this.#ofCompensations.get(name) ?? new Set()
     const differs = ({ executions }: Compensation) =>
       [...executions].some((each) => user.executions.has(each))
-    if (this.#ofPasses.has(name) || [...users].some(differs)) return "reused"
+    if (this.#ofPasses.has(name) || [...users].some(differs)) return false
+    if (users.size > 0 && ![...users, user].some(({ hasMoved }) => hasMoved)) return false
     this.#ofCompensations.set(name, users.add(user))
-    return users.size > 1 && ![...users].some(({ hasMoved }) => hasMoved) ? "shared" : "free"
+    return true
   }
 
   release(name: string, user: Compensation | undefined): void {

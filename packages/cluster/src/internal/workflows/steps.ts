@@ -108,17 +108,12 @@ export const once = <A, E, R>(
     return step
   }
   const user = compensations.running
-  const verdict = names.take(key, user)
-  if (verdict === "reused") {
+  if (!names.take(key, user)) {
     const error = new StepNameReused({ workflow: run.workflow, step: name })
     return Effect.andThen(Effect.logError(error.message), run.isLenient ? step : Effect.die(error))
   }
   // A step that was cut short, as by a timeout, may be awaited again.
-  const taken = Effect.onInterrupt(step, () => Effect.sync(() => names.release(key, user)))
-  if (verdict === "free") return taken
-  return Effect.logWarning(
-    `in ${describe(run)}, the compensation "${name}" is requested twice, and runs once; if it should undo two different steps, undo one by hand, and give each compensation a unique name`
-  ).pipe(Effect.andThen(taken))
+  return Effect.onInterrupt(step, () => Effect.sync(() => names.release(key, user)))
 }
 
 /** Adds `step` to the journal, together with `writes`. False if the database refuses that. */

@@ -13,11 +13,17 @@ import { isWrite } from "../../protocol/serviceNames.ts"
 
 export type Kind = "query" | "mutation" | "transaction"
 
-/** What the fiber runs in. A transaction clears `kind` at its end, for the fibers that outlive it. */
-export const Isolation = Context.Reference<{ readonly kind: Kind | undefined }>(
-  "@distri/core/database/Isolation",
-  { defaultValue: () => ({ kind: undefined }) }
-)
+interface Enclosure {
+  /** A transaction clears it at its end, for the fibers that outlive it. */
+  readonly kind: Kind | undefined
+  /** Without a `kind`: the rule of another package, such as that for the body of a workflow (WF123). */
+  readonly refuse?: (action: string) => Effect.Effect<never> | undefined
+}
+
+/** What the fiber runs in. */
+export const Isolation = Context.Reference<Enclosure>("@distri/core/database/Isolation", {
+  defaultValue: () => ({ kind: undefined })
+})
 
 export const inQuery = { kind: "query" } as const
 export const inMutation = { kind: "mutation" } as const
@@ -40,18 +46,20 @@ const curesOfWrite: Record<Kind, string> = {
 /** Jobs and persisted messages are writes too. */
 export const guardWrite = <A, E>(write: () => Effect.Effect<A, E>): Effect.Effect<A, E> =>
   Effect.withFiber(({ context }) => {
-    const { kind } = Context.get(context, Isolation)
+    const enclosure = Context.get(context, Isolation)
+    const { kind } = enclosure
     return kind === undefined
-      ? write()
+      ? (enclosure.refuse?.("write to the database") ?? write())
       : refuse("a write through a client, a database or a queue", kind, curesOfWrite[kind])
   })
 
 /** A transaction may read in any way. */
 export const guardRead = <A, E, R>(read: Effect.Effect<A, E, R>, what = "a read") =>
   Effect.withFiber<A, E, R>(({ context }) => {
-    const { kind } = Context.get(context, Isolation)
+    const enclosure = Context.get(context, Isolation)
+    const { kind } = enclosure
     return kind === undefined || kind === "transaction"
-      ? read
+      ? (enclosure.refuse?.("read the database") ?? read)
       : refuse(`${what} through a client or a database`, kind, "use db(Collection)")
   })
 
@@ -75,8 +83,10 @@ export const refuseCall = (
   service: string,
   repeat: string
 ): Effect.Effect<never> | undefined => {
-  const { kind } = Context.get(context, Isolation)
-  if (kind === undefined) return undefined
+  const enclosure = Context.get(context, Isolation)
+  const { kind } = enclosure
+  if (kind === undefined)
+    return repeat === "pure" ? undefined : enclosure.refuse?.(`call ${service}`)
   const what = `a call of ${service}`
   if (isWrite(service)) return refuse(what, kind, curesOfWrite[kind])
   if (kind === "transaction" || repeat === "pure") return undefined

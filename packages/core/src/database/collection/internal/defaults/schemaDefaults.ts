@@ -67,7 +67,8 @@ export const childOf = (container: Container, name: string): AST | undefined =>
 /** A recursive schema may make new parts without end. */
 const partsMax = 10_000
 
-const hasInside = (test: (field: AST) => boolean) =>
+/** Returns whether a field at any depth of a schema passes `test`. */
+export const hasInside = (test: (field: AST) => boolean) =>
   memoize((ast: AST): boolean => {
     const parts = new Set([ast])
     for (const part of parts)
