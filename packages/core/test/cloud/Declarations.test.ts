@@ -1,7 +1,8 @@
 /** What a node does about a stored collection that differs from its declaration. `DeclarationsModel` has deploys. */
 import { date } from "@distri/store/value/Compare"
 import { assert } from "@effect/vitest"
-import { Cause, DateTime, Effect, Exit, Schema } from "effect"
+import { Cause, DateTime, Duration, Effect, Exit, Fiber, Schema } from "effect"
+import { startClient } from "../../../harness/cloud.ts"
 import { Backup, Collection, TakeBackup } from "../../src/index.ts"
 import { doc } from "../database/releases.ts"
 import { type Cloud, onDisk, test } from "../functions/mutations.ts"
@@ -197,20 +198,70 @@ test(
   { collections: [notes()] }
 )
 
+for (const end of ["stop", "crash"] as const)
+  test(
+    `[DB21] the expiry of a later release deletes nothing while its only node is away after a ${end}`,
+    function* (cloud) {
+      const { add, count, stored } = toolsFor(cloud)
+      const canary = cloud.start(7402, { collections: [notes({ expires: "until" })], voter: false })
+      yield* Effect.delay((yield* canary)[end], "10 seconds")
+      yield* Effect.sleep("1 second")
+      yield* add({ code: "a", until: date(1) })
+      yield* Effect.sleep("10 seconds")
+      assert.equal(yield* count, 1)
+      yield* canary
+      assert.equal((yield* stored).expires, "until")
+      yield* Effect.sleep("60 seconds")
+      assert.deepEqual([(yield* stored).expires, yield* count], ["until", 0])
+    },
+    { collections: [notes()] }
+  )
+
 test(
-  "[DB21] the expiry of a later release deletes nothing while its only node is away",
+  "[DB21] a start waits for other nodes only if it would remove a restriction",
   function* (cloud) {
-    const { add, count, stored } = toolsFor(cloud)
-    const canary = cloud.start(7402, { collections: [notes({ expires: "until" })], voter: false })
-    // The other node takes up to 10 s to notice.
-    yield* Effect.andThen((yield* canary).stop, Effect.sleep("15 seconds"))
-    yield* add({ code: "a", until: date(1) })
-    yield* Effect.sleep("10 seconds")
-    assert.equal(yield* count, 1)
-    yield* canary
-    assert.equal((yield* stored).expires, "until")
-    yield* Effect.sleep("60 seconds")
-    assert.deepEqual([(yield* stored).expires, yield* count], ["until", 0])
+    const { start } = toolsFor(cloud)
+    const Wider = notes({ document: doc({ code: Schema.NullOr(Schema.String) }) })
+    const [duration, outcome] = yield* Effect.timed(start(Wider))
+    assert.equal(outcome, "ready")
+    assert.isBelow(Duration.toSeconds(duration), 3)
+  },
+  { ...onDisk, collections: [notes()] }
+)
+
+test(
+  "[CL32] a node that became ready without a leader accepts no write that its release forbids",
+  function* (cloud) {
+    const { add, count } = toolsFor(cloud)
+    yield* add({ code: "a" })
+    yield* cloud.network.block(() => true)
+    yield* cloud.start(7402, { collections: [notes(unique)] })
+    const { documents } = yield* startClient([7402], 1)
+    const adding = documents.execute({ _tag: "AddDocument", collection, document: { code: "a" } })
+    const fiber = yield* Effect.forkChild(Effect.flip(adding))
+    yield* Effect.delay(
+      cloud.network.block(() => false),
+      "100 millis"
+    )
+    assert.deepEqual([(yield* Fiber.join(fiber))._tag, yield* count], ["DuplicateKey", 1])
   },
   { collections: [notes()] }
+)
+
+const atMost = (length: number, annotations = {}) => {
+  const filter = Schema.makeFilter((code: string) => code.length <= length, annotations)
+  return notes({ document: doc({ code: Schema.String.check(filter) }) })
+}
+
+test(
+  "[DB86] after a custom filter is tightened, a read of an invalid document fails",
+  function* (cloud) {
+    const { add, start } = toolsFor(cloud)
+    yield* add({ code: "abc" })
+    for (const length of [3, 2]) assert.equal(yield* start(atMost(length)), "ready")
+    const error = yield* Effect.flip(cloud.client.collection(atMost(2)).read())
+    assert.equal(error._tag, "DocumentDecodeError")
+    assert.include(yield* start(atMost(2, { expected: "short" })), "do not match its schema")
+  },
+  { ...onDisk, collections: [notes()] }
 )

@@ -25,7 +25,8 @@ const buildTimeout = "30 seconds"
 
 /**
  * Waits for the declared collections if the node has caught up (CL32). Otherwise the log has no leader, and services
- * that need no database must not wait for one: the work goes on meanwhile, and a refusal stops the node later.
+ * that need no database must not wait for one: only writes to the listed collections wait, and a refusal stops the
+ * node later.
  */
 export const createCollections = Effect.fnUntraced(function* (
   name: string,
@@ -48,7 +49,10 @@ export const createCollections = Effect.fnUntraced(function* (
     guard(maintain(node, [...new Set(all)], hasCaughtUp, isInForce))
   )
   // A move refuses new collections and indexes.
-  if (!hasCaughtUp || WriteHold.isHeld(host)) return
+  if (!hasCaughtUp || WriteHold.isHeld(host)) {
+    const release = host.throttle!.hold([declared].flat().map(({ collection }) => collection))
+    return void (yield* Effect.forkScoped(Effect.map(isInForce.await, release)))
+  }
   const stage = creationStage(host.documents)
   ;(yield* CurrentStart).stage = stage
   yield* isInForce.await

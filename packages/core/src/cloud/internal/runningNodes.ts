@@ -20,7 +20,7 @@ export const onChange = Effect.fnUntraced(function* (hasChanged: Latch.Latch) {
     Stream.map((views) =>
       [...views.values()]
         .filter(mayWrite)
-        .map(({ info }) => `${info.node} ${info.incarnation} ${info.state}`)
+        .map(({ info, status }) => `${info.node} ${info.incarnation} ${info.state} ${status}`)
         .join()
     ),
     Stream.changes,
@@ -61,10 +61,10 @@ export const makeSurvey = Effect.fnUntraced(function* <A, E>(
   ask: (call: ReturnType<typeof callNode>, info: UpdateInfo) => Effect.Effect<A, E>
 ) {
   const [{ nodes }, pool] = [yield* NodeTable, yield* ConnectionPool]
-  const voiceOf = ({ info }: NodeView) => {
+  const voiceOf = ({ info, status }: NodeView) => {
     const isLeaving = info.state === "draining"
     return ask(callNode(pool.connectToNode(info.node)), info).pipe(
-      Effect.timeout(isLeaving ? "1 second" : "5 seconds"),
+      Effect.timeout(isLeaving || status !== "up" ? "1 second" : "5 seconds"),
       Effect.orElseSucceed(() => undefined),
       Effect.map((reply) => ({ node: info.node, isLeaving, reply }))
     )

@@ -70,6 +70,13 @@ const plan = ({ deferred }: Node, state: State, definition: Any, change: Change)
   return Declarations.isSame(actual, wanted) ? undefined : wanted
 }
 
+export const wouldChange = (
+  node: Node,
+  state: State,
+  definition: Any,
+  retired: ReadonlyArray<string>
+): boolean => plan(node, state, definition, { retired }) !== undefined
+
 export const apply = Effect.fnUntraced(function* (node: Node, definition: Any, change: Change) {
   const { host } = node
   while (plan(node, host.current(), definition, change) !== undefined) {

@@ -53,7 +53,9 @@ export const make = Effect.fnUntraced(function* (
       if (!isAdmitted(state, definition)) yield* Release.record(host, definition, true)
       const ids = releasesIn(state, definition).map(({ id }) => id)
       const absent = isSilent ? [] : ids.filter((id) => !running.has(id))
-      if (absent.length > 0 && isUnsure) return false
+      // If only the record changes, a node that the survey has missed just records its release again.
+      if (absent.length > 0 && isUnsure && Release.wouldChange(node, state, definition, absent))
+        return false
       const retired = absent.filter((id) => {
         const sinceMs = earlier.get(id) ?? host.elapsedMs()
         const isLater = ids.indexOf(id) > ids.indexOf(identify(definition).id)
@@ -61,21 +63,16 @@ export const make = Effect.fnUntraced(function* (
         if (waits) absentSinceMs.set(id, sinceMs)
         return !waits
       })
-      const follow = (release: Recorded) =>
-        absentSinceMs.has(release.id)
-          ? Release.pause(node, definition, release)
-          : release.isPaused && running.has(release.id)
-            ? Release.resume(node, definition, release)
-            : Effect.void
+      const remaining = releasesIn(state, definition).filter(({ id }) => !retired.includes(id))
+      // A node that does not answer may have stopped, and what its expiry deletes is lost.
+      const follow = (release: Recorded) => {
+        if (!running.has(release.id))
+          return isUnsure ? Effect.void : Release.pause(node, definition, release)
+        return release.isPaused ? Release.resume(node, definition, release) : Effect.void
+      }
       yield* Release.retire(node, definition, retired).pipe(
-        Effect.andThen(Effect.forEach(releasesIn(state, definition), follow)),
-        Effect.catchIf(
-          (error) => !isLogFault(error),
-          ({ message }) =>
-            Effect.logError(
-              `"${definition.collection}" keeps the definition of a stopped release: ${message}`
-            )
-        )
+        Effect.andThen(Effect.forEach(remaining, follow)),
+        Effect.catchIf((error) => !isLogFault(error), logKept(definition))
       )
     }
     hasDecided.openUnsafe()
@@ -94,3 +91,8 @@ export const make = Effect.fnUntraced(function* (
   })
   return { hasDecided, watch }
 })
+
+const logKept =
+  ({ collection }: Any) =>
+  ({ message }: Error) =>
+    Effect.logError(`"${collection}" keeps the definition of a stopped release: ${message}`)

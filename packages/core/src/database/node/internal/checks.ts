@@ -43,7 +43,7 @@ export const make = Effect.fnUntraced(function* (
   )
   const grouped = yield* GroupedCommits.make(replica, propose, pacer)
   const commit: FunctionHost["commit"] = (given) => {
-    const delay = throttle.delayOf(given.operation, given.timeoutMs)
+    const delay = throttle.waitOf(given.operation, given.timeoutMs)
     return delay ? Effect.andThen(delay, () => grouped(given)) : grouped(given)
   }
   return { propose, commit, cascadeGate, throttle, enableLanguageFloor: language.enableFloor }

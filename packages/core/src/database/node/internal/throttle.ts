@@ -1,12 +1,15 @@
 /**
  * Delays this node's inserts into a bounded collection while its deletes are far behind (KP8). A delete costs as much
  * as an insert, so no share of the thread would keep up with every writer. Nothing is refused.
+ *
+ * A node that has become ready without a leader also holds its writes until it has checked its release (CL32).
  */
 import * as Clock from "effect/Clock"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import type { Operation } from "@distri/store/command/Command"
+import { Unavailable } from "../../../log/ReplicatedLog.ts"
 import type { Check } from "./propose.ts"
 
 const delayMaxMs = 2000
@@ -36,13 +39,36 @@ export const make = (clock: Clock.Clock) => {
       )
     )
   }
+  let held: { readonly collections: ReadonlySet<string>; readonly end: Latch.Latch } | undefined
+  const isHeld = (operation: Operation): boolean => {
+    if (operation._tag === "Batch") return operation.operations.some(isHeld)
+    if (operation._tag === "CommitMutations")
+      return operation.mutations.some(({ batch }) => isHeld(batch))
+    return /Documents?$/.test(operation._tag) && held!.collections.has(Object(operation).collection)
+  }
+  const waitOf = (operation: Operation, timeoutMs: number) =>
+    held && isHeld(operation)
+      ? Effect.timeoutOrElse(held.end.await, {
+          duration: timeoutMs / 2,
+          orElse: () => new Unavailable({ reason: "NoLeader" })
+        }).pipe(Effect.provideService(Clock.Clock, clock))
+      : delayOf(operation, timeoutMs)
+  /** Returns the function that ends the hold. */
+  const hold = (collections: ReadonlyArray<string>) => {
+    const end = Latch.makeUnsafe()
+    held = { collections: new Set(collections), end }
+    return () => {
+      held = undefined
+      end.openUnsafe()
+    }
+  }
   const check: Check = {
     // Commits wait before they are grouped, or the deletes would wait with them.
-    appliesTo: ({ kind }) => latches.size > 0 && kind !== "commits",
+    appliesTo: ({ kind }) => (latches.size > 0 || held !== undefined) && kind !== "commits",
     run: (batch, next) => {
       const timeoutMs = Duration.toMillis(batch.timeout)
       const delay = batch.proposals
-        .map(({ command }) => delayOf(command.operation, timeoutMs))
+        .map(({ command }) => waitOf(command.operation, timeoutMs))
         .find(Boolean)
       return delay ? Effect.andThen(delay, () => next(batch)) : next(batch)
     }
@@ -53,5 +79,5 @@ export const make = (clock: Clock.Clock) => {
     latches.delete(collection)
     latch?.openUnsafe()
   }
-  return { check, delayOf, set }
+  return { check, delayOf, hold, isHolding: () => held !== undefined, set, waitOf }
 }
