@@ -75,6 +75,16 @@ export const makeNetwork = Effect.gen(function* () {
       })
     })
 
+  /** Drops the messages of the node at `port`, and then ends it with `stop`. */
+  const crash = Effect.fnUntraced(function* (port: number, stop: Effect.Effect<void>) {
+    const before = isBlocked
+    isBlocked = (from, to) => from === port || to === port || before(from, to)
+    const there = new Set([port, ...Array.from(ways, ({ to }) => to)])
+    yield* Effect.forEach(there, (at) => network.cut(address(at)), { discard: true })
+    yield* stop
+    isBlocked = before
+  })
+
   const start = Effect.fnUntraced(function* (
     port: number,
     others: ReadonlyArray<number>,
@@ -87,16 +97,7 @@ export const makeNetwork = Effect.gen(function* () {
       log: { tick, ...options.log }
     }).pipe(Effect.provideService(Transport, transportOf(port)), Scope.provide(own))
     const stop = end(own)
-    const crash = Effect.gen(function* () {
-      const before = isBlocked
-      // From here on, the node's messages are dropped.
-      isBlocked = (from, to) => from === port || to === port || before(from, to)
-      const there = new Set([port, ...Array.from(ways, ({ to }) => to)])
-      yield* Effect.forEach(there, (at) => network.cut(address(at)), { discard: true })
-      yield* stop
-      isBlocked = before
-    })
-    return { port, node, stop, crash } satisfies Running
+    return { port, node, stop, crash: crash(port, stop) } satisfies Running
   })
 
   /** Starts nodes that have each other as seeds. */
@@ -114,7 +115,7 @@ export const makeNetwork = Effect.gen(function* () {
       }
     )
 
-  return { block, start, startAll }
+  return { block, crash, start, startAll }
 })
 
 /** Waits until the Stats of `node` satisfy `holds`. */

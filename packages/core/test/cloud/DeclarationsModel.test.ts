@@ -2,7 +2,7 @@
 // @module-tag long
 import { date } from "@distri/store/value/Compare"
 import { assert } from "@effect/vitest"
-import { Cause, Effect, Exit, Schedule, Schema } from "effect"
+import { Cause, Effect, Exit, Fiber, Schedule, Schema } from "effect"
 import { Base, startClient } from "../../../harness/cloud.ts"
 import { makeNetwork } from "../../../harness/network.ts"
 import { simulated } from "../../../harness/simulated.ts"
@@ -86,13 +86,28 @@ const start = Effect.fnUntraced(function* (random: Random, first: Declared) {
     nodes[at] = exit.value
     return undefined
   })
-  return { client, replace }
+  const version = Effect.map(client.documents.read({ collection }), (page) => page.version)
+  /** Kills the node once the log has grown by `entries`, or its start has ended. */
+  const abortStart = Effect.fnUntraced(function* (at: number, declared: Declared, entries: number) {
+    yield* nodes[at]!.stop
+    const before = yield* version
+    const options = { collections: [definitionOf(declared)] }
+    const starting = yield* Effect.forkChild(network.start(ports[at]!, ports, options))
+    const hasGrown = Effect.repeat(version, { until: (now) => now >= before + entries })
+    yield* Effect.raceFirst(hasGrown, Fiber.await(starting))
+    const stop = Fiber.interrupt(starting).pipe(
+      Effect.andThen(Fiber.await(starting)),
+      Effect.flatMap((exit) => (Exit.isSuccess(exit) ? exit.value.stop : Effect.void))
+    )
+    yield* network.crash(ports[at]!, stop)
+  })
+  return { abortStart, client, replace }
 })
 
 const run = Effect.fnUntraced(function* (seed: number) {
   const random = new Random(seed, "declarations")
   let [current, things, count] = [draw(random), [] as ReadonlyArray<Thing>, 0]
-  const { client, replace } = yield* start(random, current)
+  const { abortStart, client, replace } = yield* start(random, current)
   const { documents } = client
   const story = [JSON.stringify(current)]
   const told = () => story.join("\n")
@@ -128,6 +143,12 @@ const run = Effect.fnUntraced(function* (seed: number) {
     story.push(`deploy ${JSON.stringify(next)}`)
     const [first, second, third] = random.sample([0, 1, 2], 3) as [number, number, number]
     const reasons = obstacles(current, next, things)
+    if (random.chance(0.5)) {
+      const entries = 1 + random.below(6)
+      story.push(`node ${first} crashes ${entries} entries into its start`)
+      yield* abortStart(first, next, entries)
+      if (random.chance(0.4)) return yield* restart(first, current)
+    }
     if (reasons.length > 0) {
       assert.match((yield* replace(first, next)) ?? "ready", new RegExp(reasons.join("|")), told())
       yield* restart(first, current)
