@@ -62,7 +62,7 @@ const start = Effect.fnUntraced(function* (options?: Partial<CloudNodeOptions>) 
 type Cloud = Effect.Success<ReturnType<typeof start>>
 
 const uses: Record<string, (cloud: Cloud) => Effect.Effect<unknown, unknown>> = {
-  "a query": ({ client }) => client.call(Read, undefined),
+  "a query": ({ client }) => Effect.flip(client.call(Read, undefined)),
   "a mutation": ({ client }) => client.call(Write, undefined),
   "a handler's client": ({ client }) => client.call(Plain, undefined),
   Database: ({ database }) => Collection.over(database.documents, Items).get("a"),
@@ -88,6 +88,21 @@ for (const [name, use] of Object.entries(uses))
     }).pipe(Effect.provide(Base))
   )
 
+simulated("[DB88] db refuses an unlisted collection that lacks a restriction", () =>
+  Effect.gen(function* () {
+    const { client } = yield* start()
+    const [reads, writes] = [Read, Write].map((it) => Effect.isSuccess(client.call(it, undefined)))
+    const alter = (stored: {}) =>
+      client.documents.execute({ _tag: "AlterCollection", collection: "items", ...stored })
+    yield* alter({ indexes })
+    assert.isFalse(yield* reads!)
+    yield* alter({ expires: "until" })
+    assert.isTrue(yield* reads!)
+    yield* alter({ indexes, expires: "until" })
+    assert.deepStrictEqual([yield* reads!, yield* writes!], [true, true])
+  }).pipe(Effect.provide(Base))
+)
+
 simulated("[DB65] a node misses what is dropped from its collections", () =>
   Effect.gen(function* () {
     const { listed, ofNode } = yield* start({ collections: [Items] })
@@ -112,7 +127,7 @@ long(simulated)("[DB65] nothing is missed while a build runs, and again once it 
     yield* execute({ _tag: "CreateIndex", collection, index: indexes[0], background: true })
     const ofClient: Array<string> = []
     const use = Effect.provide(client.collection(Items).count(), logInto(ofClient))
-    yield* Effect.andThen(use, client.call(Read, undefined))
+    yield* Effect.andThen(use, Effect.flip(client.call(Read, undefined)))
     assert.deepStrictEqual([yield* listed, ofNode, ofClient], [[], [], []])
     yield* execute({ _tag: "AlterCollection", collection })
     for (let round = 0; round < 2; round++) yield* Effect.delay(use, "1 minute")

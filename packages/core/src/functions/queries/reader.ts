@@ -10,6 +10,7 @@ import * as Tree from "@distri/store/tree/Tree"
 import type * as Work from "@distri/store/Work"
 import type { Any } from "../../database/collection/Collection.ts"
 import type { FunctionHost } from "../../database/node/FunctionHost.ts"
+import { findLacking } from "../../database/node/internal/missingIndexes.ts"
 import type { GroupAt } from "../../database/node/internal/aggregations.ts"
 import { WrappedRpcError } from "../../rpc/Endpoint.ts"
 import { CurrentTask } from "../../rpc/internal/task.ts"
@@ -86,8 +87,8 @@ const storedIn = (
   let reads = 0
   const open = (definition: Any) => {
     host.onUse(definition)
-    const excess = meter.check(Limits.readsOfQuery, ++reads)
-    if (excess !== undefined) throw excess
+    const issue = meter.check(Limits.readsOfQuery, ++reads) ?? findLacking(host, definition, false)
+    if (issue !== undefined) throw issue
     return Tree.get(state.collections, definition.collection)
   }
   const untilNextExpiry = (collection: Collection | undefined) => {

@@ -10,6 +10,7 @@ import * as Builds from "@distri/store/state/Builds"
 import type { State } from "@distri/store/state/State"
 import * as Tree from "@distri/store/tree/Tree"
 import type { Any } from "../../collection/Collection.ts"
+import { uniqueOnSupplied } from "../../collection/internal/upgrades/supplied.ts"
 import {
   type Declared,
   declaredBy,
@@ -17,9 +18,11 @@ import {
   type MissingIndex,
   missingIn
 } from "../../protocol/MissingIndexes.ts"
+import type { References } from "./references.ts"
 import { missingBound } from "./bounds.ts"
 import type { Reads } from "./reads.ts"
 import type { Replica } from "./replica.ts"
+import { systemPrefix } from "./systemCollections.ts"
 import { interim } from "./transitions.ts"
 
 export interface MissingIndexes {
@@ -31,6 +34,30 @@ export interface MissingIndexes {
   readonly now: () => ReadonlyArray<MissingIndex>
   /** Of those, the ones that have lasted, and that the log has named. */
   readonly confirmed: () => ReadonlyArray<MissingIndex>
+}
+
+/** Returns an error if `db` would store duplicates in an unlisted collection, or return expired documents (DB88). */
+export const findLacking = (
+  { current, references }: Pick<Replica, "current"> & { readonly references: References },
+  definition: Any,
+  mayWrite: boolean
+): Error | undefined => {
+  const { collection: name } = definition
+  if (references.listed.has(name) || name.startsWith(systemPrefix)) return undefined
+  const collection = Tree.get(current().collections, name)
+  if (collection === undefined) return undefined
+  const { indexes, options } = Builds.definitionOf(collection)
+  const stored = { ...options, indexes }
+  const find = (declared: Declared) => {
+    const { expires } = declared
+    const unique = declared.indexes.filter((index) => mayWrite && index.unique && !isOfDb(index))
+    return missingIn(stored, { collection: name, indexes: unique, ...(expires && { expires }) })[0]
+  }
+  // `db` enforces these itself (DB70).
+  const isOfDb = (index: { readonly name: string }) =>
+    uniqueOnSupplied(definition).some((each) => each.name === index.name)
+  const missing = find(definition) && find(interim(stored, definition))
+  return missing && new Error(`${describeMissing(missing)}\nOr list "${name}" in collections`)
 }
 
 const reportLifetimeMs = 600_000

@@ -28,6 +28,8 @@ const none: ReadonlyArray<Edge> = []
 
 export class References {
   readonly edges: ReadonlyArray<Edge>
+  /** The names of the node's collections. */
+  readonly listed: ReadonlySet<string>
   readonly #bounded: ReadonlySet<string>
   readonly #from: ReadonlyMap<string, ReadonlyArray<Edge>>
   readonly #to: ReadonlyMap<string, ReadonlyArray<Edge>>
@@ -44,6 +46,7 @@ export class References {
         )
         .map((each) => edgeOf(from, each, collections))
     )
+    this.listed = new Set(collections.map((each) => each?.collection))
     this.#bounded = new Set(
       collections.flatMap((each) => (each?.declaredBound ? each.collection : []))
     )
