@@ -132,21 +132,13 @@ it.effect(
     })
 )
 
-it.effect.each([() => Date.now(), () => new Date().getFullYear()])(
-  "[DB76] an upgrade with %s warns, and reads the real clock",
-  (make) =>
-    Effect.gen(function* () {
-      const warn = vi.spyOn(console, "warn").mockImplementation(() => {})
-      yield* Effect.addFinalizer(() => Effect.sync(() => warn.mockRestore()))
-      const [seen, before] = [new Set([Date]), make()]
-      const parts = withToken((name) => {
-        if (name === "a real name") seen.add(Date)
-        return make()
-      })
-      assert.isAtLeast(Number((yield* upgraded(parts, { name: "a real name" }))["token"]), before)
-      assert.include(warn.mock.calls.join(), `upgrades[0] of "items" reads the clock for "token"`)
-      assert.deepEqual([...seen], [Date])
-    })
+it.each([() => Date.now(), () => new Date().getFullYear()])(
+  "[DB76] an upgrade with %s is refused",
+  (make) => {
+    const before = Date
+    assert.throws(() => define(...withToken(make)), TypeError, /is not deterministic: "token"/)
+    assert.strictEqual(Date, before)
+  }
 )
 
 it("[DB76] a default that is random or reads the clock is found", () => {

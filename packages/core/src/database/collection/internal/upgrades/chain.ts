@@ -15,7 +15,7 @@ import type { Fields } from "@distri/store/value/Value"
 import type { DocumentSchema, Upgrade } from "../../Collection.ts"
 import { declaredFieldsOf } from "../schemaFields.ts"
 import { convert, hasAllFieldsOf, isNewer, see, without } from "./conversion.ts"
-import { findClockFieldOfSample, findRandomField, findRandomFieldOfSample } from "./determinism.ts"
+import { findRandomField, findUnstableField } from "./determinism.ts"
 import { changedFieldsOf, forgottenFieldOf, isSource, removedFieldsOf, trialsOf } from "./fields.ts"
 import { confusionAt, confusionOf } from "./samples.ts"
 import { type Any, type Chain, runPlain, type Step, stepOf, withMissing } from "./Step.ts"
@@ -73,28 +73,15 @@ const check: Chain["check"] = (definition) => {
     }
 }
 
-declare const console: { readonly warn: (message: string) => void }
-
-/** Released programs read the clock in upgrades, so that only warns. No logger exists yet. */
 const checkDeterminism = (step: Step, definition: Any, at: number) => {
-  let field: string | undefined
-  for (const { sample } of trialsOf(step)) {
-    const differing = findClockFieldOfSample(step, sample)
-    if (differing !== undefined)
-      refuseUnstable(findRandomFieldOfSample(step, sample), definition, at)
-    field ??= differing
-  }
-  if (field === undefined) return
-  // oxlint-disable-next-line eslint/no-console -- see above
-  console.warn(
-    `upgrades[${at}] of "${definition.collection}" reads the clock for "${field}", so each read shows another value until the document is rewritten. Compute it from the document, or use a constant`
-  )
+  for (const { sample } of trialsOf(step))
+    refuseUnstable(findUnstableField(step, sample), definition, at)
 }
 
 const refuseUnstable = (field: string | undefined, { collection }: Any, at: number) => {
   if (field === undefined) return
   throw new TypeError(
-    `upgrades[${at}] of "${collection}" is not deterministic: "${field}" differs between two runs, as a random value does, so each read would show another value. Compute it from the document or use a constant, or make the field optional and set it in a mutation`
+    `upgrades[${at}] of "${collection}" is not deterministic: "${field}" differs between two runs, as a random value or the time does, so each read would show another value. Compute it from the document or use a constant, or make the field optional and set it in a mutation`
   )
 }
 

@@ -37,11 +37,8 @@ export const findRandomField = (step: Step, stored: Fields, result: Fields): str
   return isCertain ? field : undefined
 }
 
-/** The same for a generated document, however slow the upgrade is. */
-export const findRandomFieldOfSample = (step: Step, sample: Fields): string | undefined =>
-  comparePairs(at(earlyMs, step), sample).field
-
-export const findClockFieldOfSample = (step: Step, sample: Fields): string | undefined =>
+/** The top-level field of a generated document's result that is random or shows the time. */
+export const findUnstableField = (step: Step, sample: Fields): string | undefined =>
   differingField(run(at(earlyMs, step), sample), run(at(lateMs, step), sample))
 
 /** The top-level fields whose default for decoding is random or reads the clock. */
