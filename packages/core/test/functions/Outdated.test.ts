@@ -199,6 +199,43 @@ for (const seed of seeds) {
   )
 }
 
+const flag = Schema.Boolean.pipe(Schema.withDecodingDefaultKey(Effect.succeed(false)))
+const Named = Schema.Struct({ _id: Schema.String, name: Schema.String })
+const renaming = Collection.upgrade(Named, ({ name }) => ({ title: name, rare: name === "rare" }))
+
+/** Only the last document is misread. */
+for (const [kind, count, options, usual, last, filter] of [
+  [
+    "another default",
+    100,
+    { document: Schema.Struct({ _id: Schema.String, a: flag, b: flag }) },
+    { b: true },
+    { a: true },
+    { b: false }
+  ],
+  [
+    "an earlier schema that no filter finds",
+    1000,
+    {
+      document: Schema.Struct({ _id: Schema.String, title: Schema.String, rare: Schema.Boolean }),
+      upgrades: [renaming, Effect.succeed]
+    },
+    { title: "", rare: false },
+    { name: "rare" },
+    { rare: true }
+  ]
+] as const)
+  test(`[DB71] a client finds a document with ${kind} behind ${count} others`, function* (cloud) {
+    const Things: Collection.Any = Collection.make("things", options as never)
+    const others = Array.from({ length: count }, (_, at) => ({ _id: `a${at}`, ...usual }))
+    yield* store(cloud, Things, [...others, { _id: "z", ...last }])
+    const things = cloud.client.collection(Things)
+    const counting = things.count(filter as never)
+    assert.include((yield* Effect.flip(counting)).message, `run "distri migrate"`)
+    yield* Stream.runDrain(things.migrate)
+    assert.equal(yield* counting, 1)
+  })
+
 onPostgres(test)(
   "[DB71] a client's write by filter, watch and transaction are refused too",
   function* (cloud) {

@@ -24,7 +24,7 @@ import {
   type Tested
 } from "./upgrades/differences.ts"
 import type { Any } from "./upgrades/Step.ts"
-import { suppliedBy } from "./upgrades/supplied.ts"
+import { missing, suppliedBy } from "./upgrades/supplied.ts"
 
 type Find<E> = (filter: Fields, limit: number) => Effect.Effect<ReadonlyArray<Found>, E>
 
@@ -42,7 +42,23 @@ const testedBy = (request: unknown): Tested => {
   return { filter, paths }
 }
 
-const warned = new WeakSet<Any>()
+/** How the documents of each collection differed at its last complete scan. */
+const scanned = new WeakMap<Any, Map<string, Difference>>()
+
+/** Returns a tested field in which any stored document is outdated. A scan is repeated only while there is one. */
+const scanAll = Effect.fnUntraced(function* <E>(definition: Any, tested: Tested, find: Find<E>) {
+  const fieldIn = (seen: Map<string, Difference>) => misread(tested, (name) => seen.get(name))[0]
+  const known = scanned.get(definition)
+  if (known !== undefined && fieldIn(known) === undefined) return undefined
+  const seen = new Map<string, Difference>()
+  for (let last = ""; fieldIn(seen) === undefined;) {
+    const found = yield* find({ ...suppliedBy(definition)!.outdated, _id: { $gt: last } }, pageMax)
+    if (found.length === 0) return void scanned.set(definition, seen)
+    for (const each of found) note(seen, each.document, yield* currentForm(definition, each))
+    last = String(found.at(-1)!.document["_id"])
+  }
+  return fieldIn(seen)
+})
 
 /** The field by which one outdated document makes the result wrong, if it does. */
 const findField = (tested: Tested, stored: Fields, current: Fields, isUpgradedFirst: boolean) => {
@@ -71,12 +87,21 @@ export const findIssue = Effect.fnUntraced(function* <E>(
     `documents of "${collection}" get their "${field}" only from an upgrade or a default, so a client would miss or misplace them; ${cure}`
   // A write upgrades its stored matches, and tests them again (DB68).
   const isUpgradedFirst = "_tag" in request && Boolean(upgrades?.length)
-  const candidates = [loosen(tested.filter, supplied.differences), supplied.outdated]
+  const loose = loosen(tested.filter, supplied.differences)
   const findsOnlyOutdated = Object.keys(supplied.outdated).length > 0
   const seen = new Map<string, Difference>()
+  const isHarmless = () => findsOnlyOutdated && misread(tested, (it) => seen.get(it)).length === 0
   for (let [examined, last] = [0, ""]; examined < pageMax;) {
+    // A default is the same for all documents, so one example of each suffices.
+    const unseen = misread(tested, supplied.differences).filter((field) => !seen.has(field))
+    const needsExamples = !upgrades?.length && isHarmless()
+    if (needsExamples && unseen.length === 0) return undefined
+    const outdated = needsExamples ? { $or: unseen.map(missing) } : supplied.outdated
     // Under `$or`, a `$near` does not replace the order of the ids.
-    const found = yield* find({ $or: [{ $and: candidates }], _id: { $gt: last } }, pageDefault)
+    const found = yield* find(
+      { $or: [{ $and: [loose, outdated] }], _id: { $gt: last } },
+      pageDefault
+    )
     if (found.length === 0) return undefined
     for (const each of found) {
       const current = yield* currentForm(definition, each)
@@ -85,21 +110,13 @@ export const findIssue = Effect.fnUntraced(function* <E>(
       if (field !== undefined) return issueOf(field)
       note(seen, each.document, current)
     }
-    if (findsOnlyOutdated && misread(tested, (name) => seen.get(name)).length === 0)
-      return undefined
+    if (upgrades?.length && found.length === pageDefault && isHarmless()) break
     examined += found.length
     last = String(found.at(-1)!.document["_id"])
   }
-  const [field] = misread(tested, (name) => seen.get(name))
-  if (field !== undefined) return issueOf(field)
-  if (warned.has(definition)) return undefined
-  warned.add(definition)
-  return yield* Effect.as(
-    Effect.logWarning(
-      `a client cannot tell whether "${collection}" has documents of an earlier schema, which its filters would miss; unless it is migrated, ${cure}`
-    ),
-    undefined
-  )
+  const field =
+    misread(tested, (name) => seen.get(name))[0] ?? (yield* scanAll(definition, tested, find))
+  return field && issueOf(field)
 })
 
 /** `documents`, with that check before each read and each write by filter. */
@@ -108,13 +125,14 @@ export const refusingOutdated = <E>(documents: Documents<E>, definition: Any): D
   const { collection } = definition
   const check = (request: object, options?: ReadOptions, Refusal = InvalidQuery) => {
     const consistency = pickDefined(options, ["consistency", "maxLag", "timeout"])
-    const find: Find<never> = (filter, limit) =>
-      documents.read({ collection, filter }, { ...consistency, limit }).pipe(
-        Effect.map(({ found }) => found),
-        // The request itself meets that error, and reports it in its own terms.
-        Effect.orElseSucceed(() => [])
+    const find: Find<unknown> = (filter, limit) =>
+      Effect.map(
+        documents.read({ collection, filter }, { ...consistency, limit }),
+        (it) => it.found
       )
-    return Effect.flatMap(findIssue(definition, request, find), (issue) =>
+    // The request itself meets an error of that read, and reports it in its own terms.
+    const finding = Effect.orElseSucceed(findIssue(definition, request, find), () => undefined)
+    return Effect.flatMap(finding, (issue) =>
       issue === undefined ? Effect.void : new Refusal({ path: "", issue })
     ) as Effect.Effect<void>
   }
