@@ -350,7 +350,7 @@ describe.concurrent("failures", { tags: "long" }, () => {
 })
 
 long(test)(
-  "[PG13] beside another cloud in its database, a new cloud must name its schema, and warns",
+  "[PG13] beside another cloud in its database, a new cloud must name its schema, and not misspell the other's",
   function* ({ postgres }) {
     yield* postgres.sql("create database typos")
     const url = `postgres://distri@${postgres.address}/typos`
@@ -364,6 +364,8 @@ long(test)(
     })
     yield* (yield* connect(url)).query("create table public.cloud (name text)")
     assert.match(yield* logOf("?schema=shop"), /^Info: the schema shop had no tables/)
+    assert.match(yield* refusal(`${url}?schema=shpo`), /but shop has .* "create schema shpo"/)
+    yield* (yield* connect(url)).query("create schema shpo")
     assert.match(yield* logOf("?schema=shpo"), /^Warn: the schema shpo .* another schema: shop\. /)
     assert.match(yield* refusal(url), /no schema is named, .* tables in: shop, shpo\. /)
     assert.match(yield* logOf("?schema=distri"), /^Warn: .* another schema: shop, shpo\. /)

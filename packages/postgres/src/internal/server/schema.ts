@@ -1,4 +1,5 @@
 /** Creates the tables of a cloud, and checks that a schema holds those of this one. */
+import { similarName } from "@distri/core/similarName"
 import * as Effect from "effect/Effect"
 import type { Statement } from "../server.ts"
 import * as Tables from "../sql/tables.ts"
@@ -51,6 +52,9 @@ const otherCloudsSql = `to_json(array(select nspname::text from pg_namespace n w
 export const isEmpty = (connection: Connection, name: string) =>
   Effect.map(find(connection, name), ({ tables }) => tables.length === 0)
 
+/** Numbered schemas are no misspellings of each other. */
+const lettersOf = (name: string) => name.replaceAll(/\d/g, "")
+
 /** Creates the schema if it is missing, and the tables if it is empty. */
 export const create = Effect.fnUntraced(function* (
   connection: Connection,
@@ -64,6 +68,14 @@ export const create = Effect.fnUntraced(function* (
   if (others.length > 0 && !isNamed)
     return yield* refused(
       `no schema is named, and this database has Distri's tables in: ${listed}. Add ?schema=NAME to the url, or for a new cloud ?schema=${name}`
+    )
+  const similar = similarName(
+    name,
+    others.filter((other) => lettersOf(other) !== lettersOf(name))
+  )
+  if (similar !== undefined && !(yield* find(connection, name)).exists)
+    return yield* refused(
+      `the schema ${name} does not exist, but ${similar} has Distri's tables. Correct ?schema=NAME in the url, or the option schema. For a new cloud, first run "create schema ${name}"`
     )
   if (!(yield* fillIfEmpty(connection, name, Tables.create(name, cluster)))) return
   const isNew = `the schema ${name} had no tables, so this is a new cloud`
