@@ -1,8 +1,16 @@
-/** Queries that read the platform's clock or random numbers, under `distri dev`, in a check and in production. */
+/** Queries that read the platform's clock or random numbers, on a node, in a test and in a check. */
 /* oxlint-disable eslint/no-restricted-globals, eslint/no-restricted-properties -- the mistakes under test */
-import { CloudNode, type CloudNodeOptions, Collection, db, Mutation, Query } from "@distri/core"
+import {
+  Client,
+  CloudNode,
+  type CloudNodeOptions,
+  Collection,
+  db,
+  Mutation,
+  Query
+} from "@distri/core"
 import { DistriNode } from "@distri/node"
-import { Sim } from "@distri/simulation"
+import { Sim, TestCloud } from "@distri/simulation"
 import { assert, it } from "@effect/vitest"
 import {
   Cause,
@@ -23,7 +31,6 @@ import { Base, startClient } from "../../harness/cloud.ts"
 import { simulated } from "../../harness/simulated.ts"
 import { long } from "../../harness/tags.ts"
 import { warnOfImpureQueries } from "../../node/src/internal/impureQueries.ts"
-import { Environment } from "../../node/src/internal/machine.ts"
 
 const causes: ReadonlyArray<readonly [cause: string, call: (clock: Clock.Clock) => unknown]> = [
   ["Date.now()", () => Date.now()],
@@ -152,23 +159,24 @@ long(it.effect)("[FN64] a check fails for such a query, and only warns of a dura
 
 const globals = () => [Date, Date.now, Math.random, performance.now, crypto.randomUUID, randomUUID]
 
-it.live.each([
-  { environment: { DISTRI_UNDER_DEV: "1" }, wrapped: 6 },
-  { environment: {}, wrapped: 0 }
-])(
-  "[FN64] with $environment, a node wraps $wrapped globals until it stops",
-  ({ environment, wrapped }) =>
-    Effect.gen(function* () {
-      const before = globals()
-      const during = yield* Effect.sync(() => {
-        assert.instanceOf(new Date(), Date)
-        assert.strictEqual(new Date().constructor, Date)
-        return globals()
-      }).pipe(Effect.provide(DistriNode.layer), Effect.provideService(Environment, environment))
-      assert.lengthOf(
-        during.filter((each, at) => each !== before[at]),
-        wrapped
-      )
-      assert.deepStrictEqual(globals(), before)
+it.live("[FN64] a process wraps the globals only while it has a node with queries", () =>
+  Effect.gen(function* () {
+    const before = globals()
+    const countWrapped = Effect.sync(() => {
+      assert.instanceOf(new Date(), Date)
+      assert.strictEqual(new Date().constructor, Date)
+      return globals().filter((each, at) => each !== before[at]).length
     })
+    const node = appOf([])({ listen: "127.0.0.1:0", drainTimeout: 0, leaveOnStop: false })
+    const counts = yield* Effect.all([countWrapped, Effect.provide(countWrapped, node)]).pipe(
+      Effect.provide(DistriNode.layer)
+    )
+    assert.deepStrictEqual([counts, globals()], [[0, 6], before])
+  })
+)
+
+it.live("[FN64] TestCloud fails such a query too", () =>
+  Client.use((client) => Effect.flip(client.call(impure[0]!, undefined))).pipe(
+    Effect.provide(TestCloud.layer(appOf(impure)))
+  )
 )

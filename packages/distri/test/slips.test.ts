@@ -23,7 +23,6 @@ import { readFileSync } from "node:fs"
 import { Base, startClient } from "../../harness/cloud.ts"
 import { simulated } from "../../harness/simulated.ts"
 import { long } from "../../harness/tags.ts"
-import { Environment } from "../../node/src/internal/machine.ts"
 
 const Notes = Collection.make("notes", { document: Schema.Struct({ _id: Schema.String }) })
 class Added extends Topic.make("Added", Schema.String) {}
@@ -125,20 +124,14 @@ const afterAwait = async () => {
   await db(Notes).add({})
 }
 
-it.live.each([
-  { environment: { DISTRI_UNDER_DEV: "1" }, warnings: 1 },
-  { environment: {}, warnings: 0 }
-])("[FN48] with $environment, an awaited write has $warnings warnings", (each) =>
+it.live("[FN48] an awaited write is logged in production too", () =>
   Effect.gen(function* () {
     const log = makeLog()
     yield* Effect.andThen(
       Effect.promise(afterAwait),
       Effect.repeat(Effect.yieldNow, { times: 3 })
-    ).pipe(
-      Effect.provide(Layer.provide(DistriNode.layer, log.layer)),
-      Effect.provideService(Environment, each.environment)
-    )
-    assert.lengthOf(log.about("the program calls db(notes).add without yield*"), each.warnings)
+    ).pipe(Effect.provide(Layer.provide(DistriNode.layer, log.layer)))
+    assert.lengthOf(log.about("the program calls db(notes).add without yield*"), 1)
   })
 )
 

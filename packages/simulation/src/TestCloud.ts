@@ -24,6 +24,7 @@ import type { DbWrite } from "@distri/core/functions/DbWrite"
 import { asSystem } from "@distri/core/functions/System"
 import * as LocalMutations from "@distri/core/functions/node/LocalMutations"
 import * as DroppedWrites from "@distri/core/functions/DroppedWrites"
+import * as ImpureQueries from "@distri/core/functions/queries/ImpureQueries"
 import { Load } from "@distri/core/rpc/Load"
 import type { MiddlewareOf } from "@distri/core/rpc/Service"
 import { MemoryBucket } from "@distri/core/storage/MemoryBucket"
@@ -44,6 +45,10 @@ import * as RpcGroup from "effect/rpc/RpcGroup"
 import type * as Scope from "effect/Scope"
 // oxlint-disable-next-line eslint/no-restricted-imports -- it reads only the source of the program
 import { readFileSync } from "node:fs"
+// oxlint-disable-next-line eslint/no-restricted-imports -- only to watch queries, as a real node does
+import nodeCrypto from "node:crypto"
+// oxlint-disable-next-line eslint/no-restricted-imports -- see above
+import { syncBuiltinESMExports } from "node:module"
 import type { Services } from "./program/Program.ts"
 
 type MakeNode<A, E, R> = (options: CloudNodeOptions) => Layer.Layer<A, E, R>
@@ -180,6 +185,7 @@ const platform = Layer.mergeAll(
   ),
   Layer.succeed(References.MinimumLogLevel, "Error"),
   realConsole,
+  ImpureQueries.layerWithGlobals(nodeCrypto, syncBuiltinESMExports),
   Layer.provide(
     DroppedWrites.layer((path) => readFileSync(path, "utf8")),
     realConsole

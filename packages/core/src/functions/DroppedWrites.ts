@@ -1,6 +1,6 @@
 /**
- * Fails the handler that has forgotten the `yield*` of a write (FN48). `distri dev` and `TestCloud` use it. It takes a
- * stack trace for each write, so production does not. A write outside the handlers that `Witness` shows is only logged.
+ * Fails the handler that has forgotten the `yield*` of a write (FN48). A write outside the handlers that `Witness`
+ * shows is only logged. Each write takes a stack trace, which is read only if the write has not run.
  *
  * The source at the call says whether the effect is dropped (`pure/fateOfCall.ts`). So neither the outcome of the
  * handler counts, nor the branch that it takes.
@@ -20,8 +20,21 @@ export const layer = (read: (path: string) => string): Layer.Layer<never> =>
   Layer.effect(
     Witness,
     Effect.gen(function* () {
-      const handlers = new WeakMap<object, string>()
-      const write = watchWrites(makeFates(read), handlers, yield* Effect.context<never>())
+      const fateAt = makeFates(read)
+      const fork = Effect.runForkWith(yield* Effect.context<never>())
+      const logged = new Set<string>()
+      const logIfDropped = (unrun: ReadonlySet<Write>) =>
+        Effect.forEach(describeDrops(unrun, fateAt, "the program"), ([line, text]) =>
+          logged.has(line) ? Effect.void : (logged.add(line), Effect.logError(text))
+        )
+      const write: WriteWitness = (name, effect, trace) => {
+        const fiber = Fiber.getCurrent()
+        const ofHandler = fiber?.getRef(Unrun)
+        const own = { name, trace, service: fiber?.getRef(CurrentRequest).service }
+        const unrun = (ofHandler ?? new Set<Write>()).add(own)
+        if (!ofHandler) fork(Effect.andThen(Effect.yieldNow, () => logIfDropped(unrun)))
+        return Effect.suspend(() => (unrun.delete(own), effect))
+      }
       yield* Effect.acquireRelease(
         Effect.sync(() => outsideFibers.add(write)),
         () => Effect.sync(() => outsideFibers.delete(write))
@@ -30,62 +43,46 @@ export const layer = (read: (path: string) => string): Layer.Layer<never> =>
         write,
         db: (_name, call, args) => call(...args),
         handler: (name, call, args) => {
-          // A later one is a rule or a nested query.
-          const fiber = Fiber.getCurrent()!
-          if (!handlers.has(fiber)) handlers.set(fiber, name)
-          const drops = new Map<string, Drop>()
+          const unrun = new Set<Write>()
           const run = Effect.suspend(() => call(...args))
-          return Effect.tap(Effect.provideService(run, Drops, drops), () => {
-            const texts = [...drops.values()].flatMap(({ hasRun, text }) => (hasRun ? [] : text))
-            return texts.length === 0 ? Effect.void : Effect.die(new TypeError(texts.join("\n")))
+          return Effect.flatMap(Effect.provideService(run, Unrun, unrun), (result) => {
+            const texts = unrun.size === 0 ? [] : [...describeDrops(unrun, fateAt, name).values()]
+            return texts.length === 0
+              ? Effect.succeed(result)
+              : Effect.die(new TypeError(texts.join("\n")))
           })
         }
       }
     })
   )
 
-/** `hasRun`: the source was misread, or has changed since it was loaded. */
-interface Drop {
-  readonly text: string
-  hasRun: boolean
+interface Write {
+  readonly name: string
+  readonly trace: Error
+  readonly service: string | undefined
 }
 
-/** Those of the running handler, by their line. */
-const Drops = Context.Reference<Map<string, Drop> | undefined>("@distri/core/functions/Drops", {
+/** The writes that the running handler has made, and not run. */
+const Unrun = Context.Reference<Set<Write> | undefined>("@distri/core/functions/Unrun", {
   defaultValue: () => undefined
 })
 
 type FateAt = (site: CallSite) => Fate
 
-const watchWrites = (
-  fateAt: FateAt,
-  handlers: WeakMap<object, string>,
-  context: Context.Context<never>
-): WriteWitness => {
-  const reported = new Set<string>()
-  return (name, effect, trace) => {
+/** Returns one message for each line of the source. */
+const describeDrops = (unrun: ReadonlySet<Write>, fateAt: FateAt, handler: string) => {
+  const texts = new Map<string, string>()
+  for (const { name, service, trace } of unrun) {
     const sites = callSitesOf(trace).slice(1)
     const site = findDrop(sites, fateAt)
-    if (site === undefined) return effect
-    const fiber = Fiber.getCurrent()
-    const service = fiber?.getRef(CurrentRequest).service
-    const who = service ? `the handler of ${service}` : fiber && handlers.get(fiber)
-    const text = `${who ?? "the program"} calls ${name} without yield* at ${placeOf(site)}, so it has no effect; ${cureOf(sites)}`
-    const drop = { text, hasRun: false }
-    const drops = fiber?.getRef(Drops)
+    if (site === undefined) continue
+    const who = service ? `the handler of ${service}` : handler
     // The file has the version of the program in its query.
-    const key = `${site.file}:${site.line}`
-    if (drops !== undefined) drops.set(key, drops.get(key) ?? drop)
-    else if (!reported.has(key)) {
-      reported.add(key)
-      const log = Effect.suspend(() => (drop.hasRun ? Effect.void : Effect.logError(text)))
-      Effect.runForkWith(context)(Effect.andThen(Effect.yieldNow, log))
-    }
-    return Effect.suspend(() => {
-      drop.hasRun = true
-      return effect
-    })
+    const line = `${site.file}:${site.line}`
+    const text = `${who} calls ${name} without yield* at ${placeOf(site)}, so it has no effect; ${cureOf(sites)}`
+    if (!texts.has(line)) texts.set(line, text)
   }
+  return texts
 }
 
 const isLoop = (site: CallSite | undefined) =>

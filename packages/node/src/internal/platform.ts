@@ -1,7 +1,7 @@
 /**
  * Provides all Node.js platform services except the transport: disk, load, uptime, cryptography, and the
- * handling of unhandled promise rejections. Under `distri dev`, it also warns of a write without `yield*`,
- * and of a query that reads the time or random numbers.
+ * handling of unhandled promise rejections. It also detects a write without `yield*`,
+ * and a query that reads the time or random numbers.
  */
 import { Deployment } from "@distri/core/cloud/Deployment"
 import * as DroppedWrites from "@distri/core/functions/DroppedWrites"
@@ -29,17 +29,6 @@ import * as Rejections from "./rejections.ts"
 /** Omits `Uptime`, which has a default and so is never a requirement. */
 export type Platform = Transport | Disk | Load | Cryptography | Digest.Digest
 
-const underDev = Layer.unwrap(
-  Effect.map(Environment, ({ DISTRI_UNDER_DEV }) =>
-    DISTRI_UNDER_DEV
-      ? Layer.merge(
-          DroppedWrites.layer((path) => readFileSync(path, "utf8")),
-          warnOfImpureQueries
-        )
-      : Layer.empty
-  )
-)
-
 /** Test runners set `NODE_ENV`. */
 const deployment = Layer.effect(
   Deployment,
@@ -57,7 +46,8 @@ export const PlatformWithoutTransport: Layer.Layer<Exclude<Platform, Transport>>
   KeyAgreement.layerWebCrypto,
   Signature.layerWebCrypto,
   Rejections.layer,
-  underDev,
+  DroppedWrites.layer((path) => readFileSync(path, "utf8")),
+  warnOfImpureQueries,
   deployment,
   Layer.succeed(Uptime, () => os.uptime() * 1000)
 ).pipe(Layer.provideMerge(SecureRandom.layerWebCrypto))

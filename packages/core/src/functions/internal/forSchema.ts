@@ -8,7 +8,7 @@ export const Withheld = Context.Reference("@distri/core/functions/Withheld", {
   defaultValue: () => Context.empty()
 })
 
-/** Set in a query under `distri dev` and in a check. It gets each call of a global such as `Date.now` (FN64). */
+/** Set in a query. It gets each call of a global such as `Date.now` (FN64). */
 export const OnImpureCall = Context.Reference<
   ((name: string, kind: "time" | "random") => void) | undefined
 >("@distri/core/functions/OnImpureCall", { defaultValue: () => undefined })

@@ -23,6 +23,8 @@ export const findApplicationCall = (
   sites: ReadonlyArray<CallSite>
 ): ApplicationCall | undefined => {
   const ownFile = sites[0]?.file ?? ""
+  // In a bundle, no path tells Distri's frames from the application's.
+  if (!isDistri(ownFile, ownFile)) return undefined
   const callers = sites.filter(({ file }) => file !== undefined && file !== ownFile)
   // The frames below Effect's runtime belong to whatever resumed this fiber.
   const runtimeAt = callers.findIndex(isEffectRuntime)

@@ -2,12 +2,13 @@
  * Fails a query that reads the platform's clock or random numbers, because its live results become stale (FN64).
  * Effect's `Clock` and `Random` are defects in a query (`timeless.ts`), but globals such as `Date.now` bypass them.
  *
- * `distri dev` and the simulator wrap these globals; production nodes do not. The current fiber identifies the query,
+ * A process wraps these globals while it has a node with queries. The current fiber identifies the query,
  * and the stack trace shows whether the application made the call.
  */
 /* oxlint-disable eslint/no-restricted-globals, eslint/no-restricted-properties -- the globals that a query would read */
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Layer from "effect/Layer"
 import { callSitesOf, placeOf } from "../../callSites.ts"
@@ -32,32 +33,71 @@ const passesOn = /^(effect|dayjs|luxon|moment(-timezone)?|date-fns(-tz)?|uuid|na
  *
  * @internal
  */
-export const layer = (report: (query: string, text: string) => void): Layer.Layer<never> =>
-  Layer.sync(WatchQuery, () => {
-    const reported = new Set<string>()
-    return (context, query) => {
-      const onCall = (name: string, kind: Kind) => {
-        if (reported.has(name + query)) return
-        const call = findApplicationCall(currentCallSites())
-        if (call === undefined) return
-        const { library, site } = call
-        const through = library === undefined ? "" : ` through ${library}`
-        const text = `the query ${query} calls ${name}${through} at ${placeOf(site)}. ${advice[kind]}`
-        if (name !== "performance.now()" && (library === undefined || passesOn.test(library)))
-          throw new Error(text)
-        reported.add(name + query)
-        report(query, text)
-      }
-      const clock = watchClock(Context.get(context, Clock.Clock))
-      // A schema's default may read the clock (DB70).
-      const withheld = Context.add(Context.get(context, Withheld), OnImpureCall, undefined)
-      return context.pipe(
-        Context.add(OnImpureCall, onCall),
-        Context.add(Clock.Clock, clock),
-        Context.add(Withheld, withheld)
+export const layer = (report: Report): Layer.Layer<never> =>
+  Layer.sync(WatchQuery, () => makeWatch(report))
+
+type Report = (query: string, text: string) => void
+
+/** The nodes of one process share the wrapped globals, and may stop in any order. */
+const shared = { users: 0, restore: () => {} }
+
+/** Like `layer`, but logs the reports, and wraps the globals itself. `sync` is `syncBuiltinESMExports`. @internal */
+export const layerWithGlobals = (nodeCrypto: object, sync: () => void): Layer.Layer<never> =>
+  Layer.effect(
+    WatchQuery,
+    Effect.gen(function* () {
+      const fork = Effect.runForkWith(yield* Effect.context<never>())
+      const watch = makeWatch((_query, text) => fork(Effect.logWarning(text)))
+      let isUser = false
+      yield* Effect.addFinalizer(() =>
+        Effect.sync(() => {
+          if (!isUser || --shared.users > 0) return
+          shared.restore()
+          sync()
+        })
       )
-    }
-  })
+      return (context, query) => {
+        if (!isUser && shared.users++ === 0) {
+          shared.restore = watchGlobals(nodeCrypto)
+          sync()
+        }
+        isUser = true
+        return watch(context, query)
+      }
+    })
+  )
+
+/** A stack trace costs more than a query. So after this many calls by loggers and tracers, only some are examined. */
+const [harmlessMax, sampleEvery] = [1000, 97]
+
+const makeWatch = (report: Report) => (context: Context.Context<never>, query: string) => {
+  const reported = new Set<string>()
+  const harmless = new Map<string, number>()
+  const onCall = (name: string, kind: Kind) => {
+    if (reported.has(name)) return
+    const count = (harmless.get(name) ?? 0) + 1
+    harmless.set(name, count)
+    if (count > harmlessMax && count % sampleEvery !== 0) return
+    const call = findApplicationCall(currentCallSites())
+    if (call === undefined) return
+    harmless.set(name, -Infinity)
+    const { library, site } = call
+    const through = library === undefined ? "" : ` through ${library}`
+    const text = `the query ${query} calls ${name}${through} at ${placeOf(site)}. ${advice[kind]}`
+    if (name !== "performance.now()" && (library === undefined || passesOn.test(library)))
+      throw new Error(text)
+    reported.add(name)
+    report(query, text)
+  }
+  const clock = watchClock(Context.get(context, Clock.Clock))
+  // A schema's default may read the clock (DB70).
+  const withheld = Context.add(Context.get(context, Withheld), OnImpureCall, undefined)
+  return context.pipe(
+    Context.add(OnImpureCall, onCall),
+    Context.add(Clock.Clock, clock),
+    Context.add(Withheld, withheld)
+  )
+}
 
 /**
  * Wraps the globals that read the time or random numbers, and returns a function that restores them.

@@ -27,3 +27,8 @@ it.each([
   ["a logging package", `${modules}/pino/lib/time.js`],
   ["a tracing package", `${modules}/@opentelemetry/core/time.js`]
 ])("[FN64] ignores a call from %s", (_, file) => assert.isUndefined(find(file, handler, runtime)))
+
+it("[FN64] ignores a call if Distri is bundled", () => {
+  const sites = ["a", "b"].map((it) => ({ name: "", file: `/shop/${it}.js`, line: 1, column: 1 }))
+  assert.isUndefined(findApplicationCall(sites))
+})
