@@ -94,6 +94,37 @@ simulated("[FN32] a key is not reused for `null` in the place of `undefined`", (
   }).pipe(Effect.provide(Base))
 )
 
+it("[FN3] a retry finds its outcome after a release has added fields with defaults", () => {
+  const zero = Schema.Int.pipe(Schema.withDecodingDefaultKey(Effect.succeed(0)))
+  const bill = (more: Schema.Struct.Fields, ofLine: Schema.Struct.Fields) =>
+    Mutation.make("Bill", {
+      payload: Schema.Struct({
+        tip: zero,
+        lines: Schema.Array(Schema.Struct({ n: Schema.Int, ...ofLine })),
+        ...more
+      }),
+      success: Schema.Int
+    })
+  const [before, after] = [bill({}, {}), bill({ fee: zero }, { rebate: zero })]
+  const callOf = (service: Service.Any, payload: unknown) =>
+    Outcomes.callIdOf(service, payload, { idempotencyKey: "k" }, undefined, keyring)
+  const outcome = { kind: "success", json: "7" } as const
+  const first = callOf(before, { tip: 0, lines: [{ n: 1 }] })
+  const mutations = [Outcomes.toMutation(first, { _tag: "Batch", operations: [] }, outcome)]
+  const operation = { _tag: "CommitMutations", mutations } as const
+  const command = { language: 3, sender: { _tag: "System" }, operation } as const
+  const entry = { index: 1 as never, time: State.empty.time, command }
+  const { state } = apply({ ...State.empty, language: 3 }, entry)
+  const retry = (n: number, rebate: number, fee: number) => {
+    const payload = { tip: 0, lines: [{ n, rebate }], fee }
+    return Outcomes.findEarlier(state, callOf(after, payload), after, payload)?.outcome
+  }
+  assert.deepEqual(
+    [retry(1, 0, 0), retry(2, 0, 0), retry(1, 5, 0), retry(1, 0, 5)],
+    [outcome, undefined, undefined, undefined]
+  )
+})
+
 const keyring = Keyring.defaultValue()
 
 it("[FN32] a retry with `undefined` finds the outcome that release 0.1.0 has stored", () => {

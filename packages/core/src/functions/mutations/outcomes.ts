@@ -10,6 +10,7 @@ import * as Exit from "effect/Exit"
 import { memoize } from "effect/Function"
 import * as Result from "effect/Result"
 import type { AST } from "effect/SchemaAST"
+import * as Struct from "effect/Struct"
 import * as Mutations from "@distri/store/apply/mutations"
 import type { Batch, Mutation } from "@distri/store/command/Command"
 import type { State } from "@distri/store/state/State"
@@ -34,6 +35,7 @@ import * as Service from "../../rpc/Service.ts"
 import * as SlotKey from "../../rpc/SlotKey.ts"
 import { digestOf } from "../../keyDigest.ts"
 import type { Keyring, Secret } from "../Keyring.ts"
+import { earlierFormsOf } from "./earlierForms.ts"
 import * as KeyedOutcomes from "./keyedOutcomes.ts"
 import * as ScratchOutcomes from "./scratchOutcomes.ts"
 import * as Limits from "../internal/limits.ts"
@@ -145,6 +147,13 @@ export const statusOf = (state: State, id: CallId): Status => {
   const { json } = status.outcome
   return json.startsWith(id.marks) || json === json.trimStart() ? status : { _tag: "KeyReused" }
 }
+
+/** For a key that seems reused: the outcome of the same call under a release with fewer fields, if there is one. */
+export const findEarlier = (state: State, id: CallId, service: Service.Any, payload: unknown) =>
+  earlierFormsOf(service.payloadSchema, payload)
+    .map((json) => Fingerprint.of(`${service._tag} ${json}`))
+    .map((fingerprint) => statusOf(state, { ...Struct.omit(id, ["text", "mac"]), fingerprint }))
+    .find((status) => status._tag === "Ended")
 
 const storedStatusOf = (state: State, id: CallId): Status => {
   const { fingerprint, key, seq } = id.place

@@ -166,8 +166,15 @@ const replayOrRun = (call: Call, known: State): ReplyOrRetry => {
   const { id, node, position } = call
   const service = call.service._tag
   const status = Outcomes.statusOf(known, id)
-  if (status._tag === "Ended") return Effect.succeed(replay(call, status.outcome))
-  if (status._tag === "KeyReused") return reject(new InvalidPayload({ service, issue: keyReused }))
+  if (status._tag !== "Open") {
+    const ended =
+      status._tag === "Ended"
+        ? status
+        : Outcomes.findEarlier(known, id, call.service, call.payload())
+    return ended
+      ? Effect.succeed(replay(call, ended.outcome))
+      : reject(new InvalidPayload({ service, issue: keyReused }))
+  }
   const state = node.host.current()
   if (state.language < Language.floor) return enableFloor(call)
   const fence = position ? Fence.next(known, position) : []

@@ -107,7 +107,7 @@ const detailByTag: Readonly<Record<string, string>> = {
   Ambiguous:
     "the write may have taken effect; retry with the same Idempotency-Key, or read before you write again",
   IdempotencyKeyReused:
-    "an earlier write with this Idempotency-Key had other values; use a new key for each write, and send the fields whose default varies",
+    "an earlier write with this Idempotency-Key has ended, and had other values or defaults; use a new key only for another write, and send the fields whose default varies",
   ResumeInvalid:
     "Last-Event-ID or from is not the id of an event of this collection in this cloud; begin with from=start or from=now",
   ServiceNotFound: "the gateway exposes this service, but no node offers it"
