@@ -54,7 +54,10 @@ for (const place of ["at once", "in a transaction"])
             run(place === "at once" ? keep(text) : Flow.execute({ id: `${text}${count++}` }))
           yield* Effect.andThen(offer("a"), Effect.sleep("2 seconds"))
           bank.isDown = false
-          assert.include(yield* failureOf(run(Payouts.offer("a", { id: "sync" }))), "has failed")
+          assert.match(
+            yield* failureOf(run(Payouts.offer("a", { id: "sync" }))),
+            /has failed.*distri queues retry payouts sync/
+          )
           yield* Effect.sleep(waitMs)
           assert.include(yield* failureOf(offer("b")), "retry or delete that job")
           assert.deepEqual(yield* run(written), [])

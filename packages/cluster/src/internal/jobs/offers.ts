@@ -37,7 +37,7 @@ import { addDebounced } from "./debounce.ts"
 import type { OfferOptions } from "./options.ts"
 import * as Policy from "./policy.ts"
 import { laneFieldsOf } from "./upkeep.ts"
-import { checkIntent, checkUsedId, type HasLapsed, isRetryOf } from "./usedIds.ts"
+import { checkIntent, checkUsedId, type HasLapsed, isRetryOf, termsOf } from "./usedIds.ts"
 import { writeAll } from "../storage/inMutation.ts"
 import { defaultPriority } from "./pure/Lanes.ts"
 import {
@@ -85,13 +85,16 @@ export const offerAnywhere = Effect.fnUntraced(function* (
   const id = givenId ?? (yield* Context.get(runner.context, SecureRandom).uuidV4())
   const delay = Duration.max(Duration.fromInputUnsafe(options.delay ?? 0), Duration.zero)
   yield* refuseEndlessDelay(name, delay)
+  const givenAtMs = at ? DateTime.toEpochMillis(DateTime.makeUnsafe(at)) : undefined
   const offer: Offer = {
     name,
     id,
     key,
     element,
     delay,
-    at: at ? futureOf(at, runner) : undefined,
+    at: givenAtMs === undefined ? undefined : futureOf(givenAtMs, runner),
+    givenAtMs,
+    priority,
     debounce,
     deduplicate,
     isCustomId: givenId !== undefined,
@@ -117,10 +120,8 @@ export const refuseEndlessDelay = (name: string, delay: Duration.Input = 0) =>
     : Effect.void
 
 /** A job for a past time must not get ahead of the jobs that wait. */
-const futureOf = (at: Date | DateTime.DateTime, { context }: Runner) => {
-  const ms = DateTime.toEpochMillis(DateTime.makeUnsafe(at))
-  return ms > Context.get(context, Database).host!.current().time ? dateOf(ms) : undefined
-}
+const futureOf = (ms: number, { context }: Runner) =>
+  ms > Context.get(context, Database).host!.current().time ? dateOf(ms) : undefined
 
 /** Undefined for a job of a queue without flow control. */
 export const laneFor = (name: string, policy: Policy.Policy, value: unknown, priority?: number) =>
@@ -197,6 +198,9 @@ export type Offer = Parameters<PersistedQueueStore["Service"]["offer"]>[0] & {
   /** Of `Queue.make`. Effect's queue documents that an id adds one job, also after that has run. */
   readonly isOfQueue?: boolean | undefined
   readonly at?: Date | undefined
+  /** The caller's `at`, also if that has passed. */
+  readonly givenAtMs?: number | undefined
+  readonly priority?: OfferOptions["priority"]
   readonly debounce?: OfferOptions["debounce"]
   readonly occurrence?: Job["occurrence"]
   readonly history?: Schedule["history"]
@@ -231,7 +235,11 @@ export const makeOperationsOfOffer = (
       ...(offer.at && { at: offer.at }),
       ...(!isCustomId && { isAnonymous: true }),
       ...(occurrence && { occurrence, isAnonymous: true, ...offer.history }),
-      ...(isCustomId && !name.startsWith(jobPrefix) && { idempotencyKey: yield* random.uuidV4() })
+      ...(isCustomId &&
+        !name.startsWith(jobPrefix) && {
+          idempotencyKey: yield* random.uuidV4(),
+          terms: termsOf(offer)
+        })
     }
     const { currentDate } = offer.at ? { currentDate: {} } : dueIn(delay ?? Duration.zero)
     // An upsert, because only an update can write the log time. Its condition holds for no stored job.

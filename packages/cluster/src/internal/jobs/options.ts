@@ -51,8 +51,8 @@ export interface OfferOptions {
   readonly id?: string | undefined
   /**
    * What to do if the queue has a job with this `id`: `keep` that, or `replace` it, which needs a mutation. Without
-   * this option, the offer is a defect if that job has another value, has failed or, in a transaction, has started.
-   * `keep` runs a failed job anew, and is a defect if that has another value or a `key`.
+   * this option, the offer is a defect if that job has another value, time, key or priority, has failed or, in a
+   * transaction, has started. `keep` runs a failed job anew, and is a defect if that has another value or a `key`.
    */
   readonly ifExists?: "keep" | "replace" | undefined
   /**

@@ -2,12 +2,14 @@
 import { CurrentPlace } from "@distri/core/rpc/Actor"
 import * as JsonMarks from "@distri/core/rpc/codec/jsonMarks"
 import * as Context from "effect/Context"
+import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import type { Job } from "../storage/collections.ts"
 import { entityOfInstance } from "../storage/currentWork.ts"
 import { jobPrefix } from "../storage/effectInternals.ts"
 import { bodyOf, type Replay } from "../workflows/replay.ts"
 import type { Offer } from "./offers.ts"
+import { defaultPriority } from "./pure/Lanes.ts"
 import { digestOf, itemOf } from "./stored.ts"
 
 /** A job that an earlier release has completed has no digest, or even no item, and counts as the same. */
@@ -16,6 +18,27 @@ const hasOtherValue = (stored: Job, { element, id }: Offer) => {
   if (stored.state !== "completed") return stored.item !== item
   const digest = stored.item === "" ? undefined : itemOf(stored).digest
   return digest !== undefined && digest !== digestOf(item)
+}
+
+/** Tells the repeat of an offer from one that asks for another time or order. A stored format. */
+export const termsOf = ({ debounce, delay, givenAtMs, key, priority }: Offer): string =>
+  digestOf(
+    JSON.stringify([
+      Duration.toMillis(delay ?? 0),
+      givenAtMs,
+      key,
+      priority ?? defaultPriority,
+      !debounce
+    ])
+  )
+
+/** Undefined if `offer` repeats the call that has added `stored`. */
+const differenceOf = (stored: Job, offer: Offer) => {
+  if (hasOtherValue(stored, offer)) return "exists with another value"
+  const terms = termsOf(offer)
+  return (stored.terms ?? terms) === terms
+    ? undefined
+    : "exists with another delay, time, key or priority"
 }
 
 /** A transaction commits once, so its offer is no repeat. Only a job that has yet to start can stand for it. */
@@ -83,14 +106,14 @@ export const checkUsedId = (
       const mistake = `the job ${JSON.stringify(id)} of the queue ${name} ${conflict}, so this offer would have no effect; ${fix}. All users share the ids of a queue`
       return replay?.refuse(mistake) ?? Effect.die(new Error(mistake))
     }
+    const fixOfFailed = `retry or delete that job: run "distri queues retry ${name} ${id}" or "distri queues delete ${name} ${id}"${isOfQueue ? `, or, in a mutation, give the offer ifExists: "replace"` : ""}`
     if (isSpent(offer, stored, hasLapsed, replay))
-      return refuse("has failed, and keeps its id", "retry or delete that job")
+      return refuse("has failed, and keeps its id", fixOfFailed)
     if (ifExists || deduplicate) return Effect.void
     // A body cannot tell whether it has made this offer before the job failed.
     const mustBeWaiting = isInTransaction || (stored.state === "failed" && replay === undefined)
-    const conflict = hasOtherValue(stored, offer)
-      ? "exists with another value"
-      : mustBeWaiting && isOfQueue && hasStarted(stored)
+    const conflict =
+      differenceOf(stored, offer) ?? (mustBeWaiting && isOfQueue && hasStarted(stored))
     if (!conflict) return Effect.void
-    return refuse(conflict, fixOf(offer))
+    return refuse(conflict, stored.state === "failed" ? fixOfFailed : fixOf(offer))
   })

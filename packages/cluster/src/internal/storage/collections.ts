@@ -183,6 +183,8 @@ export class Jobs extends Collection.make(`${prefix}jobs`, {
     worker: optional(Schema.Struct({ claim: Schema.String, process: Schema.String })),
     /** Distinguishes the offers that reuse an id. Without it, the id is the idempotency key. */
     idempotencyKey: optional(Schema.String),
+    /** With a caller's id: the digest of its offer's other options (`jobs/usedIds.ts`). Release 0.6.0 stores none. */
+    terms: optional(Schema.String),
     ...workFields,
     /** The queue's name. */
     name: optional(Schema.String),
