@@ -1,6 +1,6 @@
 import { db, DocumentNotFound, Mutation, Topic } from "distri"
 import { App } from "distri/app"
-import { Effect, Schema } from "effect"
+import { DateTime, Effect, Schema } from "effect"
 import { Articles, Comments } from "./shop.ts"
 
 export class ArchiveArticle extends Mutation.make("ArchiveArticle", {
@@ -40,3 +40,17 @@ export const removeFromSearch = ArticleArchived.consume("search", ({ id }, event
     })
   )
 )
+
+const lock = ({ id }: { id: string }) =>
+  db(Comments).updateAll({ article: id }, { set: { isLocked: true } })
+
+const handover = DateTime.makeUnsafe("2030-01-01T12:00:00Z")
+
+export const duringRename = [
+  ArticleArchived.consume("lock", (event, { time }) =>
+    DateTime.isLessThan(time, handover) ? lock(event) : Effect.void
+  ),
+  ArticleArchived.consume("lockComments", (event, { time }) =>
+    DateTime.isLessThan(time, handover) ? Effect.void : lock(event)
+  )
+]

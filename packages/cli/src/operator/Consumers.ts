@@ -67,7 +67,7 @@ const forget = Command.make(
         )
       const request = { action: "forget", consumer } as const
       yield* (yield* Client).call(SteerConsumer, request)
-      yield* report(request, `forgot ${consumer}`)
+      yield* report(request, `forgot ${consumer}; it resumes if a node still runs it`)
     },
     (command) => Operator.explainErrors(command)
   )

@@ -1,6 +1,8 @@
 /** How long events are kept, and what an operator sees. */
 import { assert, describe, it } from "@effect/vitest"
 import * as Cause from "effect/Cause"
+import * as Clock from "effect/Clock"
+import * as DateTime from "effect/DateTime"
 import * as Effect from "effect/Effect"
 import * as Metric from "effect/Metric"
 import * as Redacted from "effect/Redacted"
@@ -72,6 +74,25 @@ describe("retention", () => {
     assert.deepEqual([yield* cloud.list("b"), yield* cloud.list("c")], [[], []])
     yield* cloud.consume(Numbers.consume("d", (each) => append("d", each), { from: "oldest" }))
     assert.deepEqual(yield* cloud.awaitList("d", 1), [1])
+  })
+
+  test("[EV9] a consumer hands over to a new name at a time, and each event applies once", function* (cloud) {
+    const stopFirst = yield* cloud.consume(appender("a"))
+    yield* Effect.all([cloud.publish(1), cloud.awaitList("a", 1), stopFirst, cloud.publish(2)])
+    const handover = DateTime.makeUnsafe((yield* Clock.currentTimeMillis) + 5000)
+    const stopOld = yield* cloud.consume(
+      Numbers.consume("a", (each, { time }) =>
+        DateTime.isLessThan(time, handover) ? append("a", each) : Effect.void
+      )
+    )
+    const renamed = Numbers.consume("b", (each, { time }) =>
+      DateTime.isLessThan(time, handover) ? Effect.void : append("a", each)
+    )
+    const stopNew = yield* cloud.consume(renamed)
+    yield* Effect.all([cloud.publish(3), Effect.sleep(5000), cloud.publish(4), Effect.sleep(1000)])
+    yield* Effect.all([stopOld, stopNew, cloud.publish(5), forget(cloud, "a")])
+    yield* cloud.consume(Numbers.consume("b", (each) => append("a", each)))
+    assert.deepEqual(yield* cloud.awaitList("a", 5), [1, 2, 3, 4, 5])
   })
 
   test("[EV7] only an operator forgets a consumer, which repeats nothing if it returns", function* (cloud) {

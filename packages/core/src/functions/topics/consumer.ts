@@ -135,7 +135,7 @@ const register = Effect.fnUntraced(function* (local: Local) {
   if (from === undefined && (yield* findPredecessor(local)) !== undefined) {
     const other = yield* Effect.delay(findPredecessor(local), siblingsTimeout)
     if (other !== undefined && getConsumer(host.current(), id) === undefined)
-      return `the consumer ${id} is new, and this node lacks ${other._id}. If you have renamed it, restore the name "${other.name}", or it would apply events twice. If it is another consumer, write consume("${name}", handler, { from: "oldest" })`
+      return `the consumer ${id} is new, and this node lacks ${other._id}. If you have renamed it, restore the name "${other.name}", or it would apply events twice, also after "distri consumers forget". To change the name, run both consumers, and divide the events between them by their time. If it is another consumer, write consume("${name}", handler, { from: "oldest" })`
   }
   if (Tree.get(host.current().collections, consumers) === undefined)
     return void (yield* host.write({ _tag: "CreateCollection", collection: consumers }))
