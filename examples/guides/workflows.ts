@@ -1,8 +1,8 @@
-import { db, Mutation } from "distri"
+import { db, Mutation, Service } from "distri"
 import { App } from "distri/app"
-import { ClusterDistri, CronJob, transact } from "distri/cluster"
+import { ClusterDistri, CronJob, Queue, transact } from "distri/cluster"
 import { Effect, Schema } from "effect"
-import { Activity, DurableClock, Workflow } from "effect/workflow"
+import { Activity, DurableClock, DurableDeferred, Workflow } from "effect/workflow"
 import { Products } from "./shop.ts"
 
 /** A placeholder for the client of a payment provider. */
@@ -62,3 +62,24 @@ export const app = App.make({
   handlers: [placeOrder],
   workers: [fulfil, restock]
 })
+
+class NotifyPaid extends Service.make("NotifyPaid", { payload: Order }) {}
+class Pay extends Mutation.make("Pay", { payload: Order }) {}
+
+const Paid = DurableDeferred.make("paid", { success: Schema.String })
+
+const signalPaid = Effect.fnUntraced(function* (order: typeof Order.Type) {
+  const token = yield* DurableDeferred.tokenFromPayload(Paid, { workflow: Fulfil, payload: order })
+  yield* DurableDeferred.succeed(Paid, { token, value: order.card })
+})
+
+// From a plain service:
+export const notifyPaid = NotifyPaid.toLayer((order) => ClusterDistri.provide(signalPaid(order)))
+
+// From a mutation, through a job that exists only if the mutation commits:
+class Payments extends Queue.make("payments", Order) {}
+
+export const pay = Pay.toLayer(function* (order) {
+  yield* Payments.offer(order)
+})
+export const forwardPayments = Payments.consume(signalPaid)

@@ -126,7 +126,7 @@ simulated("[WF73] the first signal of a name wins, also if it comes before its r
     const executionId = yield* Answer.executionId({ id: "a" })
     const token = DurableDeferred.tokenFromExecutionId(Reply, { workflow: Answer, executionId })
     for (const text of ["first", "second"])
-      yield* run(DurableDeferred.done(Reply, { token, exit: Exit.succeed(text) }))
+      yield* Effect.exit(run(DurableDeferred.done(Reply, { token, exit: Exit.succeed(text) })))
     assert.strictEqual(yield* run(Answer.execute({ id: "a" })), "first")
   })
 )

@@ -2,7 +2,8 @@
 import { assert } from "@effect/vitest"
 import { Effect } from "effect"
 import { approve, Order } from "../orders.ts"
-import { untilState, written } from "../runners.ts"
+import { failureOf, untilState, written } from "../runners.ts"
+import { ignoreIfLate } from "../simulation/Branch.ts"
 import { leftovers, read } from "./stored.ts"
 
 const results = {
@@ -24,7 +25,9 @@ export const unfinished = (["open", "parts", "cancelling"] as const).map(read)
 
 /** Lets the runs of `unfinished` end, and checks their results, their writes and the steps in `starts`. */
 export const finishAll = Effect.fnUntraced(function* (starts: ReadonlyArray<string>) {
-  yield* Effect.forEach(["signal", "early", "race", "writes", "parts"], (id) => approve(id))
+  assert.include(yield* failureOf(approve("early")), "has got another value first")
+  yield* ignoreIfLate(approve("race"))
+  yield* Effect.forEach(["signal", "writes", "parts"], (id) => approve(id))
   for (const [id, result] of Object.entries(results))
     assert.equal(yield* Order.execute({ id }), result, id)
   yield* untilState("cancelling", "cancelled", "Order")

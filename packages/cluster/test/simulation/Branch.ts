@@ -16,6 +16,12 @@ export const Branch = Workflow.make("Branch", {
 
 const signalOf = (step: string) => DurableDeferred.make(step, { error: Schema.String })
 
+/** A planned signal may come after the end of its run. */
+export const ignoreIfLate = <A, E, R>(signalling: Effect.Effect<A, E, R>) =>
+  Effect.catchDefect(signalling, (defect) =>
+    String(defect).includes("has ended, so the signal") ? Effect.void : Effect.die(defect)
+  )
+
 export const sendSignal = Effect.fnUntraced(function* (id: string, step: string, isVeto: boolean) {
   const signal = signalOf(step)
   const token = yield* DurableDeferred.tokenFromPayload(signal, {
@@ -25,7 +31,7 @@ export const sendSignal = Effect.fnUntraced(function* (id: string, step: string,
   yield* isVeto
     ? DurableDeferred.fail(signal, { token, error: step })
     : DurableDeferred.succeed(signal, { token, value: undefined })
-})
+}, ignoreIfLate)
 
 interface Observer {
   /** An activity has its effect. Returns its result. */

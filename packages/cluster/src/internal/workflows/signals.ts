@@ -1,4 +1,5 @@
-/** Stores a signal in the journal of its run, and wakes that. The first signal of a name wins. */
+/** Stores a signal in the journal of its run, and wakes that. The first signal of a name wins, and any other fails (WF136). */
+import { enclosing } from "@distri/core/functions/node/LocalMutations"
 import * as JsonMarks from "@distri/core/rpc/codec/jsonMarks"
 import * as Cause from "effect/Cause"
 import * as Clock from "effect/Clock"
@@ -14,7 +15,7 @@ import type { CheckQuota } from "../storage/quota.ts"
 import * as Transaction from "../storage/transaction.ts"
 import { orDie, type Write } from "./callers.ts"
 import type { Pass } from "./pass.ts"
-import { CurrentReplay, type Replay, retryMs } from "./replay.ts"
+import { bodyOf, CurrentReplay, type Replay, retryMs } from "./replay.ts"
 import { hand, inPlace } from "./steps.ts"
 import * as Store from "./store.ts"
 import { encodeExit, withSecrets } from "../storage/values.ts"
@@ -46,8 +47,15 @@ export const make = ({ checkQuota, store, version, write }: Options) =>
     if (replay?.pass !== undefined) return yield* inPass(replay, replay.pass, _id, deferred, signal)
     if (name === interruptSignal)
       return yield* retryTransient(write(Store.cancellationOf(run, "safe")))
-    if ((yield* store.getStep(_id)) !== undefined) return
+    yield* refuseIfEnclosed(name)
+    const isInternal = replay?.run._id === run || name.startsWith(jobPrefix)
+    const first = yield* store.getStep(_id)
+    if (first !== undefined && isInternal) return
     const exit = yield* Effect.orDie(textOf(deferred, signal))
+    const check = Effect.suspend(() =>
+      isInternal ? Effect.void : checkEffect(store, signal, exit)
+    )
+    if (first !== undefined) return yield* check
     const startedAt = yield* Clock.currentTimeMillis
     const setOnInsert = {
       kind: "signal",
@@ -75,14 +83,45 @@ export const make = ({ checkQuota, store, version, write }: Options) =>
     const asOrphan = retryTransient(
       write([...writes, Store.markOrphan(run, startedAt)], exit.length)
     )
-    if (isBuffered) return yield* asOrphan
-    const exists = Store.updateRun(run, { inc: { signals: 1 } })
-    yield* Effect.catchIf(
-      retryTransient(write([exists, ...writes], exit.length)),
-      hasReason("DocumentNotFound"),
-      () => asOrphan
+    if (isBuffered) return yield* Effect.andThen(check, asOrphan)
+    const exists = Store.updateRun(run, {
+      inc: { signals: 1 },
+      ...(!isInternal && { if: { ended: null } })
+    })
+    yield* retryTransient(write([exists, ...writes], exit.length)).pipe(
+      Effect.catchIf(hasReason("DocumentNotFound"), () => asOrphan),
+      Effect.catchIf(hasReason("ConditionFailed"), () => Effect.void)
     )
+    yield* check
   }, orDie)
+
+const refuseIfEnclosed = Effect.fnUntraced(function* (name: string) {
+  const kind = yield* enclosing
+  if (kind === undefined) return
+  const mistake = `the signal ${name} is refused inside a ${kind}, which may run several times; in a mutation, offer a job whose handler sends the signal, or send it from a plain service with ClusterDistri.provide`
+  return yield* Effect.die(new Error(mistake))
+})
+
+/** Dies if the run has another signal of this name, or has ended without one. `exit` is the signal's JSON. */
+const checkEffect = Effect.fnUntraced(function* (store: Store.Store, signal: Signal, exit: string) {
+  const { deferredName: name, executionId, workflowName } = signal
+  const id = entityOfRun(workflowName, executionId)
+  const refuse = (conflict: string) =>
+    Effect.die(
+      new Error(
+        `the run ${executionId} of ${workflowName} ${conflict}, so the signal ${name} has no effect; if that is expected, handle it with Effect.catchDefect`
+      )
+    )
+  // A replay repeats the signals of its body, perhaps with the schema of a later release, or after the run has shrunk.
+  const isReplayed = bodyOf(yield* Effect.context<never>()) !== undefined
+  const first = yield* store.getStep(Store.stepId(id, "s", name))
+  if (first !== undefined)
+    return first.exit === exit || isReplayed
+      ? undefined
+      : yield* refuse("has got another value first")
+  const run = (yield* store.getRun(id))?.document
+  if (run?.ended !== undefined && !(run.isShrunk && isReplayed)) yield* refuse("has ended")
+})
 
 /** The result of a job that does not fit its schema, or is too large, becomes a defect, as that of an activity does (WF80). */
 const textOf = (deferred: DurableDeferred.AnyWithProps, { deferredName: name, exit }: Signal) => {
