@@ -18,7 +18,7 @@ export const compat = Command.make(
   {
     oldFile: moduleArgument(
       "OLD",
-      "The module (.ts or .js) that exports the deployed App, or its services, workflows, entities and queues. The module is executed"
+      "The module (.ts or .js) that exports the deployed App, or its services, workflows, entities, queues and topics. The module is executed"
     ),
     newFile: moduleArgument("NEW", "The same module in the next release")
   },
@@ -41,7 +41,7 @@ export const compat = Command.make(
   })
 ).pipe(
   describe(
-    "Compares the services, workflows, entities and queues of two releases. Run it before a deploy. Exit status 0: the new nodes are compatible with old clients, and can read all stored work",
+    "Compares the services, workflows, entities, queues and topics of two releases. Run it before a deploy. Exit status 0: the new nodes are compatible with old clients, and can read all stored work",
     "distri compat ../deployed/app.ts app.ts",
     "distri compat ../deployed/services.ts services.ts"
   )
@@ -54,7 +54,7 @@ const loadRelease = Effect.fnUntraced(function* (file: string) {
   const release = releaseOf(moduleExports)
   if (release.services.size + release.work.length === 0)
     return yield* failCommand(
-      `${file} exports no service, and no group of services, workflow, entity or queue; for a PersistedQueue, export its { name, schema }`
+      `${file} exports no service, and no group of services, workflow, entity, queue or topic; for a PersistedQueue, export its { name, schema }`
     )
   return release
 })

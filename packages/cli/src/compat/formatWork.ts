@@ -1,4 +1,4 @@
-/** Prints how the workflows, entities and queues of two releases differ. */
+/** Prints how the workflows, entities, queues and topics of two releases differ. */
 import * as Array from "effect/Array"
 import type { Definition, Kind } from "./release.ts"
 import type { compareWork, Comparison, Difference } from "./work.ts"
@@ -25,7 +25,8 @@ const headings: Record<Kind, string> = {
   activity: "Activities",
   deferred: "Deferreds",
   message: "Entity messages",
-  queue: "Queues"
+  queue: "Queues",
+  topic: "Topics"
 }
 
 const labels: Record<Difference["outcome"], string> = {

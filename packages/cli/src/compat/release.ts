@@ -17,7 +17,7 @@ export interface Release {
   readonly work: ReadonlyArray<Definition>
 }
 
-export type Kind = "workflow" | "activity" | "deferred" | "message" | "queue"
+export type Kind = "workflow" | "activity" | "deferred" | "message" | "queue" | "topic"
 
 export interface Definition {
   readonly kind: Kind
@@ -87,6 +87,8 @@ const definitionsOf = (value: unknown): ReadonlyArray<Omit<Definition, "exportPa
     return [{ kind: "queue", name: value.queue, schemas: { payload: value.schema } }]
   if (isPersistedQueue(value))
     return [{ kind: "queue", name: value.name, schemas: { payload: value.schema } }]
+  if (isTopic(value))
+    return [{ kind: "topic", name: value.topic, schemas: { payload: value.schema } }]
   return []
 }
 
@@ -119,17 +121,17 @@ const isEntity = hasTypeId<Entity.Any>("cluster/Entity")
 const isDurableQueue =
   hasTypeId<DurableQueue.DurableQueue<Schema.Top, Schema.Top, Schema.Top>>("workflow/DurableQueue")
 
-/** A class that extends `Queue.make`. */
-const isQueue = (value: unknown): value is { queue: string; schema: Schema.Top } =>
-  Predicate.hasProperty(value, "queue") &&
-  Predicate.isString(value.queue) &&
-  Predicate.hasProperty(value, "schema") &&
-  Schema.isSchema(value.schema)
+const hasSchemaAnd =
+  <Key extends string>(nameKey: Key) =>
+  (value: unknown): value is Record<Key, string> & { schema: Schema.Top } =>
+    Predicate.hasProperty(value, nameKey) &&
+    Predicate.isString(value[nameKey]) &&
+    Predicate.hasProperty(value, "schema") &&
+    Schema.isSchema(value.schema)
+
+/** The classes that extend `Queue.make` and `Topic.make`. */
+const [isQueue, isTopic] = [hasSchemaAnd("queue"), hasSchemaAnd("topic")]
 
 /** The argument of `PersistedQueue.make` and `ClusterDistri.offer`. */
 const isPersistedQueue = (value: unknown): value is { name: string; schema: Schema.Top } =>
-  isPlain(value) &&
-  Predicate.hasProperty(value, "name") &&
-  Predicate.isString(value.name) &&
-  Predicate.hasProperty(value, "schema") &&
-  Schema.isSchema(value.schema)
+  isPlain(value) && hasSchemaAnd("name")(value)

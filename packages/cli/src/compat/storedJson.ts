@@ -18,7 +18,7 @@ export interface Mismatch {
   readonly path: string
   readonly written: string
   readonly read: string
-  /** The reader drops this field. Otherwise it rejects some or all values. */
+  /** The reader does not declare this field. Otherwise it rejects some or all values. */
   readonly isDropped: boolean
 }
 

@@ -1,5 +1,5 @@
 /**
- * Compares the workflows, entities and queues of two releases (CM15).
+ * Compares the workflows, entities, queues and topics of two releases (CM15).
  *
  * A node leaves work that it cannot read to a node that can. So what the old release has stored waits for good if
  * the new one cannot read it, while new work waits only as long as old nodes run. A message that is not persisted
@@ -86,6 +86,10 @@ const verdicts = {
     "Accept the stored format too: make new fields optional, and use a union of the old and new types."
   ],
   unreadableNew: ["waits", "The work resumes when an upgraded node runs it."],
+  removedField: [
+    "waits",
+    "Keep the field as optional until no stored work has it. If it was renamed, keep its stored name with Schema.encodeKeys."
+  ],
   oldCall: ["fails", "Keep the old format, or add the changed message under a new name."],
   newCall: ["fails", "Retry these calls, or make them only after all nodes are upgraded."],
   droppedOld: ["dropped", "If the field was renamed, keep its stored name with Schema.encodeKeys."],
@@ -145,14 +149,17 @@ const compareSchemas = ({ old, next }: Pair, origin: "old" | "new") =>
       : oldWrites
         ? "unreadableOld"
         : "unreadableNew"
+    // Only a caller drops unknown fields, as it does in the result of a service (WF135).
+    const isReply = part !== "payload" && (old.kind === "workflow" || old.kind === "message")
     const dropped = oldWrites ? "droppedOld" : "droppedNew"
+    const unknown = isReply ? dropped : rejected === "unreadableOld" ? "removedField" : rejected
     const mismatches = oldWrites
       ? compareStored(oldSchema, newSchema)
       : compareStored(newSchema, oldSchema)
     return mismatches.map(({ isDropped, path, read, written }) =>
       difference(
         old,
-        isDropped ? dropped : rejected,
+        isDropped ? unknown : rejected,
         oldWrites ? [part + path, written, read] : [part + path, read, written]
       )
     )

@@ -1,5 +1,5 @@
 import { Queue } from "../../../cluster/src/index.ts"
-import { Service } from "@distri/core"
+import { Service, Topic } from "@distri/core"
 import { assert, it } from "@effect/vitest"
 import { Effect, Schema } from "effect"
 import { ClusterSchema, Entity } from "effect/cluster"
@@ -28,6 +28,8 @@ const persistedQueue = ({ payload = {} }: Schemas = {}) => ({
 })
 const queue = ({ payload = {} }: Schemas = {}) =>
   class extends Queue.make("A", Schema.Struct(payload) as never) {}
+const topic = ({ payload = {} }: Schemas = {}) =>
+  class extends Topic.make("A", Schema.Struct(payload) as never) {}
 const call = (schemas: Schemas & { stream?: true } = {}) =>
   Entity.make("E", [Rpc.make("A", schemas)])
 const message = (schemas?: Schemas & { stream?: true }) =>
@@ -44,7 +46,7 @@ const verdictOf = (old: object, next: object) => {
 
 const [narrow, wide] = [Schema.Literal("a"), Schema.Literals(["a", "b"])]
 
-it.each(Object.entries({ workflow, durableQueue, persistedQueue, queue, message }))(
+it.each(Object.entries({ workflow, durableQueue, persistedQueue, queue, message, topic }))(
   "[CM15] a %s must read its stored payloads, and may not be removed",
   (_, make) => {
     const [old, next] = [make({ payload: { a: narrow } }), make({ payload: { a: wide } })]
@@ -79,10 +81,28 @@ it("[CM15] a Queue may take the place of a PersistedQueue", () => {
   assert.deepEqual(verdictOf(persistedQueue(), queue()), [true])
 })
 
-it("notes a field that either release drops", () => {
-  const [old, next] = ["a", "b"].map((key) => queue({ payload: { [key]: Schema.optional(wide) } }))
-  assert.deepEqual(verdictOf(old!, next!), [true, "old dropped payload.a", "new dropped payload.b"])
-})
+const withField = (key: string) => ({ id: narrow, [key]: Schema.optional(wide) })
+
+it.each(Object.entries({ workflow, durableQueue, queue, message, topic }))(
+  "[WF135] a %s waits for a release that declares all fields of its payload",
+  (_, make) => {
+    const [old, next] = ["a", "b"].map((key) => make({ payload: withField(key) }))
+    assert.deepEqual(verdictOf(old!, next!), [false, "old waits payload.a", "new waits payload.b"])
+  }
+)
+
+it.each(Object.entries({ workflow, message, activity, deferred, durableQueue }))(
+  "[WF135] only a caller drops an unknown field of a result: %s",
+  (kind, make) => {
+    const [old, next] = ["a", "b"].map((key) => make({ success: Schema.Struct(withField(key)) }))
+    assert.deepEqual(
+      verdictOf(old!, next!),
+      kind === "workflow" || kind === "message"
+        ? [true, "old dropped result.a", "new dropped result.b"]
+        : [false, "old waits result.a", "new waits result.b"]
+    )
+  }
+)
 
 it("notes a step that comes or goes", () => {
   assert.deepEqual(verdictOf(activity(), deferred()), [true, "old check", "new check"])
