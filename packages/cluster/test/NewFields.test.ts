@@ -6,7 +6,7 @@ import { ClusterSchema, Entity } from "effect/cluster"
 import { Rpc } from "effect/rpc"
 import { Activity, DurableDeferred, Workflow } from "effect/workflow"
 import { simulated } from "../../harness/simulated.ts"
-import { Queue } from "../src/index.ts"
+import { Queue, transact } from "../src/index.ts"
 import { eventually } from "./cloud.ts"
 import { describeRun, Flow, makeCloud, nap, summary } from "./runners.ts"
 
@@ -54,6 +54,7 @@ const releaseOf = (Invoice: typeof NewInvoice, totals: Array<number>) => {
       cause: Effect.map(summary, ({ held }) => held[0]?.cause)
     },
     activity: ofStep(Activity.make({ name: "quote", success: Invoice, execute })),
+    block: ofStep(transact("quote", () => execute, { success: Invoice })),
     signal: ofStep(Effect.andThen(DurableDeferred.into(execute, Paid), DurableDeferred.await(Paid)))
   } as Record<string, Work>
 }
@@ -64,7 +65,7 @@ interface Work {
   readonly cause: Effect.Effect<string | undefined, unknown, Client>
 }
 
-simulated.each(["job", "workflow", "message", "activity", "signal"])(
+simulated.each(["job", "workflow", "message", "activity", "block", "signal"])(
   "[WF135] a %s with a field that the release does not declare waits for one that does",
   Effect.fnUntraced(function* (kind) {
     const { deploy, run } = yield* makeCloud()

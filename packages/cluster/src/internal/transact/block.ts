@@ -5,6 +5,7 @@
 import { toHandler } from "@distri/core/functions/node/LocalMutations"
 import { exactJson } from "@distri/core/rpc/codec/exactJson"
 import * as JsonMarks from "@distri/core/rpc/codec/jsonMarks"
+import { strictJson } from "@distri/core/rpc/codec/strictJson"
 import * as Verdict from "@distri/core/Verdict"
 import { documentMaxBytes } from "@distri/store/command/Limits"
 import * as Cause from "effect/Cause"
@@ -87,7 +88,7 @@ export const isError = (text: string): boolean => text.startsWith('{"_tag":"Fail
 /** Ends as the stored text says. */
 export const resultOf = (block: Block, text: string): Effect.Effect<unknown, unknown> => {
   const decode = (schema: Codec, json: unknown) =>
-    Schema.decodeUnknownEffect(exactJson(schema))(json).pipe(
+    Schema.decodeUnknownEffect(strictJson(schema))(json).pipe(
       Effect.mapError(({ message: issue }) => new ResultUnreadable({ what: whoOf(block), issue })),
       Effect.orDie
     )
