@@ -6,7 +6,7 @@ import { RpcGroup } from "effect/rpc"
 import { Activity, DurableClock, DurableDeferred, DurableQueue, Workflow } from "effect/workflow"
 import { ClusterDistri, Queue, transact } from "../../src/index.ts"
 import { Ledger, record } from "../ledger.ts"
-import { Branch, layerOf, sendSignal } from "./Branch.ts"
+import { Branch, ignoreIfLate, layerOf, sendSignal } from "./Branch.ts"
 import { childOf, Errand, leaseMs, type Plan, Script, type Step, stepName } from "./plan.ts"
 import type { Witness } from "./Witness.ts"
 
@@ -117,6 +117,7 @@ const handlers = Layer.mergeAll(
       Effect.flatMap((token) =>
         DurableDeferred.succeed(signalOf(step), { token, value: "signal" })
       ),
+      ignoreIfLate,
       ClusterDistri.provide
     )
   )
