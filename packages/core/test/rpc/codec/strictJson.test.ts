@@ -32,6 +32,6 @@ it("[WF135] reads a renamed field, and the field of a later member of a union", 
     Schema.Struct({ at: Schema.Date }),
     Schema.Struct({ at: Schema.String, renamed: Renamed })
   ])
-  const value = { at: new Date(0).toISOString(), renamed: { a: 1 } }
+  const value = { at: "1970-01-01T00:00:00.000Z", renamed: { a: 1 } }
   assert.deepEqual(read(Either, Either, value), Result.succeed(value))
 })
