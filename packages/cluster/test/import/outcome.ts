@@ -2,7 +2,7 @@
 import { assert } from "@effect/vitest"
 import { Effect } from "effect"
 import { approve, Order } from "../orders.ts"
-import { failureOf, untilState, written } from "../runners.ts"
+import { untilState, written } from "../runners.ts"
 import { ignoreIfLate } from "../simulation/Branch.ts"
 import { leftovers, read } from "./stored.ts"
 
@@ -25,7 +25,10 @@ export const unfinished = (["open", "parts", "cancelling"] as const).map(read)
 
 /** Lets the runs of `unfinished` end, and checks their results, their writes and the steps in `starts`. */
 export const finishAll = Effect.fnUntraced(function* (starts: ReadonlyArray<string>) {
-  assert.include(yield* failureOf(approve("early")), "has got another value first")
+  assert.include(
+    yield* Effect.map(Effect.exit(approve("early")), String),
+    "has got another value first"
+  )
   yield* ignoreIfLate(approve("race"))
   yield* Effect.forEach(["signal", "writes", "parts"], (id) => approve(id))
   for (const [id, result] of Object.entries(results))
