@@ -108,7 +108,9 @@ describe("serializability", () => {
         all.filter(({ id }) => id === "distri.mutation.retries").map(({ attributes }) => attributes)
       )
       yield* stored.add({ ...tea, count: 40 })
-      const taken = yield* many(50, run(take))
+      // Only a handler that pauses can conflict.
+      const takers = range(50).map((at) => run(at < 3 ? takeSlowly : take))
+      const taken = yield* Effect.all(takers, { concurrency: "unbounded" })
       assert.sameMembers(taken, [...range(40).map((at) => at + 1), ...Array(10).fill("Denied")])
       assert.deepInclude(yield* conflicts, { "rpc.method": "Run", "distri.reason": "conflict" })
     }
