@@ -1,12 +1,13 @@
 /** Cancellations, resumptions and signals that meet a run in the middle of its work. */
 import { Client, ListJobs, SteerJobs } from "@distri/core"
 import { assert } from "@effect/vitest"
-import { Cause, Effect, Exit, Fiber, Latch, Layer, Schema, Tracer } from "effect"
+import { Cause, Effect, Exit, Fiber, Latch, Layer, Schedule, Schema, Tracer } from "effect"
 import { Activity, DurableDeferred, DurableQueue, Workflow } from "effect/workflow"
 import { simulated } from "../../harness/simulated.ts"
-import { transact } from "../src/index.ts"
+import { Queue, transact } from "../src/index.ts"
 import {
   describeRun,
+  failureOf,
   Flow,
   makeCloud,
   nap,
@@ -184,4 +185,27 @@ simulated("[WF67] a worker that has lost its job does not end the run that waits
     yield* Fiber.join(caller)
     assert.strictEqual(attempts, 2)
   })
+)
+
+simulated(
+  "[DA66] a retry makes a job due that waits for its next attempt, and no other pending job",
+  () =>
+    Effect.gen(function* () {
+      const { deploy, run } = yield* makeCloud()
+      const Slow = Queue.make("slow", Schema.String, { retrySchedule: Schedule.spaced("1 hour") })
+      let attempts = 0
+      const attempt = () => (attempts++, Effect.delay(Effect.fail("down"), "2 seconds"))
+      yield* deploy(Slow.consume(attempt))
+      yield* run(Slow.offer("a", { id: "a" }))
+      yield* run(Slow.offer("b", { id: "b", delay: "1 hour" }))
+      yield* Effect.sleep("5 seconds")
+      const { call } = yield* run(Client)
+      const retry = (id: string) => call(SteerJobs, { queue: "slow", id, action: "retry" })
+      assert.strictEqual(yield* retry("a"), 1)
+      yield* Effect.sleep("1 second")
+      for (const id of ["a", "b"]) assert.include(yield* failureOf(retry(id)), "waits for no retry")
+      yield* Effect.sleep("5 seconds")
+      const { jobs } = yield* call(ListJobs, { queue: "slow", state: "pending" })
+      assert.deepEqual([attempts, jobs.find(({ id }) => id === "a")!.attempts], [2, 2])
+    })
 )

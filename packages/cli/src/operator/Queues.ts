@@ -113,7 +113,7 @@ const cancel = steer("cancel").pipe(
 
 const retry = steer("retry").pipe(
   describe(
-    "Retries failed or waiting jobs, and resets their attempt count",
+    "Retries failed or waiting jobs, and resets their attempt count. A pending job that waits for its next attempt runs now",
     "distri queues retry mails order-17",
     "distri queues retry mails --state failed --yes"
   )

@@ -51,6 +51,9 @@ const filters: Record<Work.JobState, Fields> = {
   failed: { state: "failed" }
 }
 
+/** A pending job whose last attempt has failed, and that no worker has. */
+const retrying = { ...filters.pending, cause: { $exists: true }, claim: { $exists: false } }
+
 const stateOf = ({ state, waits }: Job): Work.JobState => {
   if (state === "queued") return "pending"
   return state === "pending" && waits !== undefined ? "waiting" : state
@@ -294,6 +297,12 @@ const makeSteer = <E>(findQueue: (name: string) => Effect.Effect<string, E>) =>
       const targets = yield* find(id === undefined ? { ...filters.failed, queue } : byId)
       if (id !== undefined && targets.length === 0) return yield* noSuchJob(database, name, id)
       const state = targets[0]?.state ?? "failed"
+      if (action === "retry" && state === "pending") {
+        const filter = { ...retrying, _id: targets[0]!._id }
+        const runNow = { _tag: "UpdateDocuments", collection, filter, ...dueIn(0) } as const
+        if ((yield* documents.execute(runNow)).matched > 0) return 1
+        return yield* refuse(`the job ${JSON.stringify(id)} is pending, but waits for no retry`)
+      }
       const allowed: ReadonlyArray<string> = startStates[action]
       if (!allowed.includes(state))
         return yield* refuse(

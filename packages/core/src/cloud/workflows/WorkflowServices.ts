@@ -122,7 +122,8 @@ export class ListJobs extends Service.make("distri/ListJobs", {
  * Acts on the job `id`, or without it on all failed jobs of the queue, and returns their number.
  *
  * - `cancel` makes a pending or waiting job a failed one. That stops a running attempt as a withdrawal does.
- * - `retry` makes a failed or waiting job due, with all its attempts.
+ * - `retry` makes a failed or waiting job due, with all its attempts. A pending job that waits for its next attempt
+ *   becomes due too, and keeps its count.
  * - `delete` removes a job that is not pending. Its id can then be offered again.
  *
  * @category protocols
