@@ -80,7 +80,7 @@ const ban = Effect.fnUntraced(function* (accounts: Accounts, user: string, isBan
     (_, key) => key in settings.models["user"]!.fields
   )
   const set = { ...earlier, banned: isBanned }
-  yield* audit(`${isBanned ? "bans" : "unbans"} the user ${quoted(id)}`)
+  yield* audit(`${isBanned ? "bans" : "unbans"} the user ${quoted(id)}`, id)
   yield* documents.execute({ _tag: "UpdateDocument", collection: "auth-user", id, set })
   return { id, email, ended: isBanned ? yield* endSessions(accounts, { userId: id }) : 0 }
 })
@@ -88,7 +88,7 @@ const ban = Effect.fnUntraced(function* (accounts: Accounts, user: string, isBan
 const logOut = Effect.fnUntraced(function* (accounts: Accounts, user: string, session?: string) {
   const { email, id } = summaryOf(yield* findUser(accounts.documents, user))
   const which = session === undefined ? "all sessions" : `the session ${quoted(session)}`
-  yield* audit(`logs the user ${quoted(id)} out of ${which}`)
+  yield* audit(`logs the user ${quoted(id)} out of ${which}`, id)
   const ended = yield* endSessions(accounts, {
     userId: id,
     ...(session !== undefined && { id: session })
@@ -127,7 +127,7 @@ const lend = Effect.fnUntraced(function* (accounts: Accounts, user: string, serv
     token,
     expiresAt: yield* lentUntil
   } as Fields
-  yield* audit(`calls ${quoted(service)} as the user ${quoted(id)}`)
+  yield* audit(`calls ${quoted(service)} as the user ${quoted(id)}`, id)
   yield* documents.execute({ _tag: "AddDocument", collection: "auth-session", document })
   const asJson = Effect.flatMap(
     call(async ({ $context }) => (await $context).internalAdapter.findSession(token)),

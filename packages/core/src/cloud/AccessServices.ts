@@ -175,7 +175,7 @@ export class AccessServices extends RpcGroup.make(Refuse, Allow, ListRefused, No
             Effect.tapErrorTag("Unavailable", redirectUnavailable)
           ),
           "distri/NoteCallAs": ({ service, user }) =>
-            audit(`calls ${quoted(service)} as the user ${quoted(user)}`),
+            audit(`calls ${quoted(service)} as the user ${quoted(user)}`, user),
           "distri/ListRefused": () =>
             serveRead(({ timeout }) =>
               Effect.gen(function* () {

@@ -22,7 +22,7 @@ import { RestartsOften } from "../../../RestartsOften.ts"
 import { FailureSink, sinkIn, subjectOf, subjectOn } from "../../../rpc/FailureSink.ts"
 import { taskIn } from "../../../rpc/internal/task.ts"
 import { CurrentRequest } from "../../../rpc/RequestContext.ts"
-import { auditAnnotation } from "../../audit.ts"
+import { auditAnnotation, auditUserAnnotation } from "../../audit.ts"
 import { ListFailures } from "../../FailureService.ts"
 import { describe, type Described, describeDefect, describeRefusal } from "./describe.ts"
 import { FailureLog } from "./FailureLog.ts"
@@ -95,7 +95,7 @@ const handlerOf = (failures: FailureLog) => {
   return Context.make(Context.Service<never, unknown>(ListFailures.key), registration)
 }
 
-/** Of the annotations only the mark of an audit line is read, and an object among the arguments is left out. */
+/** Of the annotations only those of an audit line are read, and an object among the arguments is left out. */
 const describeLine = ({ cause: given, fiber, logLevel, message }: Logger.Options<unknown>) => {
   const parts = [message].flat()
   const error = parts.find((part) => part instanceof Error)
@@ -106,9 +106,10 @@ const describeLine = ({ cause: given, fiber, logLevel, message }: Logger.Options
     .join(" ")
   const { account, service } = taskIn(fiber.context, "")
   const subject = subjectIn(fiber)
+  const { [auditAnnotation]: isAudit, [auditUserAnnotation]: id } =
+    fiber.getRef(CurrentLogAnnotations)
   // An audit line names the document or the user of its payload on purpose.
-  if (fiber.getRef(CurrentLogAnnotations)[auditAnnotation] === true)
-    return describe("operator", line, cause, {})
+  if (isAudit === true) return describe("operator", line, cause, { user: JSON.stringify({ id }) })
   const kind = Cause.hasDies(cause) ? "defect" : logLevel === "Warn" ? "warning" : "error"
   return describe(kind, line, cause, {
     ...subject,
