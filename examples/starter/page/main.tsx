@@ -3,7 +3,7 @@ import { AccountProvider, useConnection, useLive, useMutation } from "distri/rea
 import { useState } from "react"
 import { createRoot } from "react-dom/client"
 import { Greet, Visits } from "../api.ts"
-import { auth, Login } from "./Login.tsx"
+import { auth, Login, Logout } from "./Login.tsx"
 
 const Greeting = () => {
   const { mutate, error } = useMutation(Greet)
@@ -11,7 +11,7 @@ const Greeting = () => {
   return (
     <>
       <button onClick={() => mutate(undefined).then(setReply, () => {})}>Say hello</button>
-      <button onClick={() => auth.signOut()}>Log out</button>
+      <Logout />
       {error ? <p role="alert">{error.message}</p> : <p>{reply}</p>}
     </>
   )
