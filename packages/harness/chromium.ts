@@ -4,7 +4,7 @@ import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import { existsSync } from "node:fs"
 import { delimiter, join } from "node:path"
-import type { Browser, Page } from "playwright-core"
+import type { Browser, BrowserContextOptions, Page } from "playwright-core"
 import { skipOrFail } from "./missingProgram.ts"
 
 export type { Page } from "playwright-core"
@@ -47,32 +47,38 @@ const explain = async (browser: Browser, error: unknown) => {
 /** The only timeout of a step. Unlike the timeout of a test, it names the step that hangs. */
 const hangMs = 150_000
 
-const newSession = async (browser: Browser) => {
-  const context = await browser.newContext()
+const newSession = async (browser: Browser, options?: BrowserContextOptions) => {
+  const context = await browser.newContext(options)
   context.setDefaultTimeout(hangMs)
   return context.newPage()
 }
 
 /** Opens a page for another user: in the browser of `page`, but with its own cookies and storage. */
-export const openBeside = (page: Page) => newSession(page.context().browser()!)
+export const openBeside = (page: Page, options?: BrowserContextOptions) =>
+  newSession(page.context().browser()!, options)
 
-/** A page that closes with the scope. `problems` collects its uncaught errors, and its requests to other hosts. */
+/** A page that closes with the scope. `problems` are those of `watch`. */
 export const openPage = Effect.gen(function* () {
   const { chromium } = yield* Effect.promise(() => import("playwright-core"))
   const browser = yield* Effect.acquireRelease(
     Effect.promise(() => chromium.launch({ executablePath: executablePath!, args })),
     (browser) => Effect.promise(() => browser.close())
   )
+  const page = yield* Effect.promise(() => newSession(browser))
+  return { page, problems: yield* watch(page) }
+})
+
+/** Collects a page's uncaught errors, and its requests to other hosts. If the scope fails, describes the open pages. */
+export const watch = Effect.fnUntraced(function* (page: Page) {
   yield* Effect.addFinalizer((exit) =>
     exit._tag === "Failure"
-      ? Effect.promise(() => explain(browser, Cause.squash(exit.cause)))
+      ? Effect.promise(() => explain(page.context().browser()!, Cause.squash(exit.cause)))
       : Effect.void
   )
-  const page = yield* Effect.promise(() => newSession(browser))
   const problems: Array<string> = []
   page.on("pageerror", ({ message }) => problems.push(message))
   page.on("request", (request) => {
     if (/^https?:\/\/(?!127\.0\.0\.1:)/.test(request.url())) problems.push(request.url())
   })
-  return { page, problems }
+  return problems
 })

@@ -80,6 +80,7 @@ long(live)(
       `call?service=Who&user={"id":"a"}`
     ])
       assert.include((yield* send(readOnly, `POST ${path}`)).json.detail, "the option allowEdits")
+    assert.include((yield* send(readOnly, "POST call?service=Who")).json.detail, "allowEdits")
     assert.lengthOf((yield* send(readOnly, `GET user?user=${email}`)).json.sessions, 1)
     assert.notInclude(logs.join(), "an operator")
 

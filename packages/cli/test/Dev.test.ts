@@ -3,7 +3,7 @@
 // @module-tag e2e
 import { Client } from "@distri/core"
 import { DistriNode } from "@distri/node"
-import { assert, it } from "@effect/vitest"
+import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Fiber, Layer } from "effect"
 import * as fs from "node:fs"
 import { join } from "node:path"
@@ -13,6 +13,7 @@ import { copyExample } from "../../harness/copyExample.ts"
 import * as FreePorts from "../../harness/FreePorts.ts"
 import { newFolder } from "../../harness/newFolder.ts"
 import * as ProgramProcess from "../../harness/ProgramProcess.ts"
+import { withSharedPage } from "../../harness/sharedPage.ts"
 
 const starter = join(import.meta.dirname, "../../../examples/starter/main.ts")
 const bin = join(import.meta.dirname, "../src/bin.ts")
@@ -138,6 +139,67 @@ it.live(
     }).pipe(Effect.scoped)
   }
 )
+
+describe("the template, unchanged", () => {
+  const test = withSharedPage(
+    Effect.gen(function* () {
+      const { folder } = yield* copyStarter
+      const anyPorts = ["--dashboard=127.0.0.1:0", "--address=127.0.0.1:0", "--listen=127.0.0.1:0"]
+      const { printed } = yield* start([bin, "dev", ...anyPorts], {}, folder)
+      const dashboard = lastWord(yield* printed("Dashboard: "))
+      return { dashboard, url: lastWord(yield* printed("open http")) }
+    })
+  )
+
+  test("[DA18] the page explains a failed sign-up or logout in plain words", async (given) => {
+    const { page, press, shows, url } = given
+    const signUpAs = async (name: string, email: string) => {
+      for (const [field, text] of Object.entries({ ...account, name, email }))
+        await page.fill(`[name=${field}]`, text)
+      await press("Sign up")
+    }
+    await page.goto(url)
+    await signUpAs("  ", "robert.the.builder@example.test")
+    await shows("[role=alert]", "Enter your name.")
+    const isCutOff = "(({ scrollWidth, clientWidth }) => scrollWidth > clientWidth)"
+    assert.isFalse(await page.evaluate(`${isCutOff}(document.querySelector("[name=email]"))`))
+    await signUpAs("Bob", "bob@localhost")
+    await shows("[role=alert]", /^Invalid email address$/)
+    await press("I have an account")
+    await shows("button", "Log in")
+    assert.strictEqual(await page.textContent("[role=alert]"), "")
+    await press("I am new")
+    await signUpAs(" Bob ", "bob@example.test")
+    await press("Say hello")
+    await shows("p", "Hello, Bob!")
+    await page.route("**/api/**", (route) => route.abort())
+    await press("Log out")
+    await shows("[role=alert]", "The server is not available. Try again.")
+  })
+
+  test("[DA65] the banner names a switch to three nodes, until they are ready", async (given) => {
+    const { dashboard, page, press, shows } = given
+    await page.goto(dashboard)
+    await shows("#verdict[data-level=ok]", "Writes are available")
+    await page.evaluate(`window.banners = new Set()
+      const banner = document.querySelector("#verdict [role=status]")
+      new MutationObserver(() => banners.add(banner.innerText))
+        .observe(banner, { subtree: true, characterData: true })`)
+    await press("Run 3 nodes")
+    await shows("#verdict[data-level=warning]", "Switching to 3 nodes")
+    await shows("#verdict[data-level=ok]", "One more node can fail safely")
+    assert.sameMembers(await page.locator("#nodes td.state").allInnerTexts(), [
+      "leader",
+      "voter",
+      "voter"
+    ])
+    assert.deepEqual(await page.evaluate("[...banners].slice(0, 2)"), [
+      "Switching to 3 nodes…",
+      "Writes are available. One more node can fail safely."
+    ])
+    assert.notInclude(await page.innerText("#events"), "No node answers")
+  })
+})
 
 it.live("[DA19] [DA21] threads follow a change, and keep the old code if the new one fails", () =>
   Effect.gen(function* () {

@@ -123,7 +123,7 @@ const make = Effect.fnUntraced(function* (options: DashboardOptions) {
   const supervisor = Option.getOrUndefined(yield* Effect.serviceOption(Supervisor))
   // A closing scope would interrupt the sampler's polls. This one closes after the server has drained.
   const sampler = yield* Scope.provide(
-    makeSampler(client, intervalMs, { isDevelopment: supervisor !== undefined }),
+    makeSampler(client, intervalMs, supervisor),
     yield* Scope.fork(yield* Effect.scope)
   )
   const allowed = { calls: allowCalls || allowEdits, edits: allowEdits }

@@ -24,6 +24,8 @@ export interface SupervisorStatus {
   }>
   /** The program's compile error, or why a node has exited or is not ready. */
   readonly problem: string | undefined
+  /** What is under way, such as "Switching to 3 nodes". Until it ends, the page does not judge the cloud's health. */
+  readonly transition?: string | undefined
   /** The number of nodes that the page offers to run instead. */
   readonly otherCount?: number | undefined
 }

@@ -4,22 +4,12 @@ import { assert, it } from "@effect/vitest"
 import { Effect, Option } from "effect"
 import { Platform } from "../../gateway/test/support.ts"
 import { openPage, type Page, skipIfMissing } from "../../harness/chromium.ts"
+import { actionsOn } from "../../harness/sharedPage.ts"
 import { accessibilityViolations } from "./accessibility.ts"
 import { hash, startData, ticket, withHistory } from "./dataSupport.ts"
 import { markup } from "./support.ts"
 
 type Data = Effect.Success<ReturnType<typeof startData>>
-
-const helpersOf = (page: Page) => ({
-  shows: (selector: string, hasText: string) =>
-    page.locator(selector, { hasText }).first().waitFor(),
-  press: (name: string) =>
-    page
-      .locator(`:is(button, a):text-is(${JSON.stringify(name)})`)
-      .first()
-      .press("Enter"),
-  field: (name: string) => page.getByLabel(name, { exact: true })
-})
 
 const test = (
   name: string,
@@ -42,7 +32,7 @@ const test = (
 const run = Effect.runPromise
 
 test("[DA47] a table pages, sorts, filters and follows the database", async (page, data) => {
-  const { field, press, shows } = helpersOf(page)
+  const { field, press, shows } = actionsOn(page)
   const many = Array.from({ length: 30 }, (_, at) => ({ ...ticket(`u${10 + at}`), votes: at }))
   await run(data.tickets.addAll(many))
   await page.goto(`${data.url}/#/data/tickets`)
@@ -69,7 +59,7 @@ test("[DA47] a table pages, sorts, filters and follows the database", async (pag
 })
 
 test("[DA44] a form marks a wrong field, keeps the others exactly, and meets a newer revision", async (page, data) => {
-  const { field, press, shows } = helpersOf(page)
+  const { field, press, shows } = actionsOn(page)
   const stored = async () => Option.getOrThrow(await run(data.tickets.get("t1"))).document
   await page.goto(`${data.url}/#/data/tickets/t1`)
   await field("votes").fill("1.5")
@@ -117,7 +107,7 @@ test("[DA5] markup in an id, a name, a value or an error stays text", async (pag
   client,
   url
 }) => {
-  const { shows } = helpersOf(page)
+  const { shows } = actionsOn(page)
   // The name of a field has no dot.
   const name = markup.replace(".", "")
   const document = { ...ticket(markup, markup), org: markup, status: markup, [name]: [markup] }
@@ -146,7 +136,7 @@ test("[DA5] markup in an id, a name, a value or an error stays text", async (pag
 test(
   "[TG10] [TG11] a document shows its history, which names the dashboard and outlasts a delete",
   async (page, data) => {
-    const { field, press, shows } = helpersOf(page)
+    const { field, press, shows } = actionsOn(page)
     await page.goto(`${data.url}/#/data/notes`)
     await press("Add a document")
     await field("_id").fill("n1")

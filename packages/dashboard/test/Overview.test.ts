@@ -85,6 +85,7 @@ const withWork = (work: Work | undefined, polls: ReadonlyArray<Poll>) =>
   }, undefined)!.overview
 
 const times = (count: number, poll: Poll) => Array.from({ length: count }, () => poll)
+const all = (each: Poll[string]) => ({ a: each, b: each, c: each })
 const bLeads = {
   b: { role: "leader", leader: "b", term: 2, survives: 0 },
   c: { leader: "b", term: 2 }
@@ -93,8 +94,10 @@ const diverged = [{ a: { version: 6 } }, { a: { version: 7 }, b: { version: 6, d
 
 it.each<[string, ReadonlyArray<Poll>, RegExp]>([
   ["a healthy cloud", [], /^ok Writes are available. One more node can fail safely. All 3/],
-  ["a cloud on an engine", [{ a: { voters: [] } }], /^ok .*One more engine server/],
-  ["a lost engine", times(5, { a: { voters: [], survives: -1 } }), /^critical The engine/],
+  ["a cloud on an engine", [all({ voters: [] })], /^ok .*One more engine server/],
+  ["a lost engine", times(5, all({ voters: [], survives: -1 })), /^critical The engine/],
+  ["a node that knows no voters yet", [{ c: { voters: [] } }], /^ok .*One more node/],
+  ["nodes that all catch up", [all({ state: "catchingUp" })], /^warning .*no node is ready/],
   ["one missed poll", [{ a: null }], /^ok/],
   ["an election", times(2, { a: null }), /^warning Writes are waiting/],
   ["an endless election", times(5, { a: null }), /^critical .*cannot elect a leader. 2 of 3/],

@@ -1,5 +1,5 @@
 /** `distri dev`: runs the user's program as a cloud on this machine, with its gateway and the dashboard. */
-import { Address, Client } from "@distri/core"
+import { Address, Client, StatsService } from "@distri/core"
 import { Keyring } from "@distri/core/functions/Keyring"
 import { Supervisor } from "@distri/dashboard/Supervisor"
 import { DistriNode } from "@distri/node"
@@ -77,6 +77,8 @@ interface Session {
     | { readonly runner: Pick<Runner, "url">; readonly problem: () => string | undefined }
     | undefined
   dashboard?: string
+  /** The dashboard's banner, until the nodes are ready. */
+  transition: string | undefined
   isOpen: boolean
 }
 
@@ -93,7 +95,7 @@ const run = Effect.fnUntraced(function* (given: Flags) {
     Scope.provide(yield* Effect.scope),
     Effect.cached
   )
-  const session: Session = { given, main, log, page, listen, isOpen: false }
+  const session: Session = { given, main, log, page, listen, transition: "Starting", isOpen: false }
   for (let { count } = given; ;) count = yield* runCloud(session, count)
 }, Effect.scoped)
 
@@ -121,9 +123,10 @@ const runCloud = Effect.fnUntraced(function* (session: Session, count: number | 
       : problem()
   const address = serves ? yield* session.listen : undefined
   const resized = yield* Deferred.make<number>()
+  const client = yield* Layer.build(Client.layer({ seeds: addresses, operator: true }))
   const url = yield* startDashboard(session, serves).pipe(
-    Effect.provideService(Supervisor, supervisorOf(cloud, problem, resized)),
-    Effect.provide(yield* Layer.build(Client.layer({ seeds: addresses, operator: true })))
+    Effect.provideService(Supervisor, supervisorOf(session, cloud, problem, resized)),
+    Effect.provide(client)
   )
   yield* report(
     { url, addresses, data },
@@ -133,6 +136,8 @@ const runCloud = Effect.fnUntraced(function* (session: Session, count: number | 
   const cloudStands = yield* followLeader(cloud, ({ name, runner: { process } }) =>
     log("dev", `the leader is ${name}, pid ${process!.pid}`, { leader: name, pid: process!.pid })
   ).pipe(Effect.forkScoped)
+  const ended = Effect.provide(endTransition(session, cloud), client)
+  yield* Effect.forkScoped(Effect.andThen(Fiber.join(cloudStands), ended))
   const followPage = Effect.suspend(() => {
     // The forwarder cannot read the requests of a gateway with TLS.
     const builds = given.buildsPage || runner.url?.protocol === "https:"
@@ -275,7 +280,16 @@ const dashboardAt = (address: string) =>
     serveDashboard({ listen, allowEdits: true, interval: "1 second" }, "--dashboard")
   )
 
+/** Waits until the dashboard's client, which may still back off, reaches every node. */
+const endTransition = Effect.fnUntraced(function* (session: Session, { nodes }: LocalCloud) {
+  const { call } = yield* Client
+  for (const { address: node } of nodes)
+    yield* Effect.retry(call(StatsService, undefined, { node }), Schedule.spaced("150 millis"))
+  session.transition = undefined
+})
+
 const supervisorOf = (
+  session: Session,
   cloud: LocalCloud,
   problem: () => string | undefined,
   resized: Deferred.Deferred<number>
@@ -288,16 +302,19 @@ const supervisorOf = (
         actions: actionsByState[state]
       })),
       problem: problem(),
+      transition: problem() === undefined ? session.transition : undefined,
       otherCount: cloud.nodes.length === 1 ? 3 : 1
     }),
-    resize: (count) => Effect.asVoid(Deferred.succeed(resized, count)),
-    perform: (name, action) =>
-      Effect.asVoid(
-        cloud.perform(
-          cloud.nodes.find((node) => node.name === name)!,
-          action
-        )
-      )
+    resize: Effect.fnUntraced(function* (count) {
+      session.transition = `Switching to ${count === 1 ? "one node" : `${count} nodes`}`
+      yield* Deferred.succeed(resized, count)
+    }),
+    perform: Effect.fnUntraced(function* (name, action) {
+      // The banner must show what a fault does, also to a cloud that is still forming.
+      session.transition = undefined
+      const node = cloud.nodes.find((each) => each.name === name)!
+      yield* cloud.perform(node, action)
+    })
   })
 
 /** A missing browser is no error, because the URL has been printed. */

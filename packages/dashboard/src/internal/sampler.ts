@@ -17,6 +17,7 @@ import * as Fiber from "effect/Fiber"
 import * as Option from "effect/Option"
 import * as Semaphore from "effect/Semaphore"
 import * as Stream from "effect/Stream"
+import type { Supervisor } from "../Supervisor.ts"
 import type { Status } from "./api.ts"
 import type { Reply } from "./overview/nodes.ts"
 import * as Overview from "./overview/overview.ts"
@@ -34,7 +35,7 @@ const monotonicMs = Effect.map(Clock.monotonicTimeNanos, (nanos) => Number(nanos
 export const makeSampler = Effect.fnUntraced(function* (
   client: Client["Service"],
   intervalMs: number,
-  { isDevelopment = false } = {}
+  supervisor?: Supervisor["Service"]
 ) {
   const scope = yield* Effect.scope
   const lock = Semaphore.makeUnsafe(1)
@@ -51,10 +52,12 @@ export const makeSampler = Effect.fnUntraced(function* (
       const nowMs = yield* monotonicMs
       const previous = nowMs - nextPollAtMs > overdueMaxMs ? undefined : state
       nextPollAtMs = nowMs + intervalMs
+      const transition = supervisor?.status().transition
       const polled = yield* poll(client)
       state = Overview.step(previous, {
         ...polled,
-        isDevelopment,
+        isDevelopment: supervisor !== undefined,
+        transition,
         work: yield* sampleWork(nowMs, polled.samples)
       })
     }

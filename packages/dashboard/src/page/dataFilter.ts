@@ -2,6 +2,7 @@
 import type { FieldShape } from "@distri/core/cloud/EditServices"
 import { h, type View } from "./dom.ts"
 import { isObject } from "./form.ts"
+import { localTime } from "./formControls.ts"
 import { form } from "./widgets.ts"
 
 const operators: Readonly<Record<string, string>> = {
@@ -23,8 +24,7 @@ export const filterForms = (
   const addCondition = (data: FormData) => {
     const field = fields.find(({ name }) => name === data.get("field"))!
     const [operator, text] = [operators[String(data.get("test"))]!, String(data.get("value"))]
-    const value = operator === "$contains" ? text : valueOf(field, text)
-    apply(withCondition(filter, field.name, operator === "$eq" ? value : { [operator]: value }))
+    apply(withCondition(filter, conditionOf(field, operator, text)))
   }
   const names = fields.map(({ name }) => name)
   return h(
@@ -68,18 +68,50 @@ const select = (label: string, name: string, options: ReadonlyArray<string>) =>
     )
   )
 
+const conditionOf = (field: Field, operator: string, text: string): object => {
+  const { kind, name } = field
+  if (operator === "$contains") return { [name]: { $contains: text } }
+  const periods = kind === "date" ? periodsOf(text.trim()) : []
+  if (periods.length === 0) {
+    const value = valueOf(field, text)
+    return { [name]: operator === "$eq" ? value : { [operator]: value } }
+  }
+  if (operator === "$gte") return { [name]: { $gte: periods[0]!.$gte } }
+  if (operator === "$lte") return { [name]: { $lt: periods.at(-1)!.$lt } }
+  const matches = periods.map((range) => ({ [name]: range }))
+  if (operator === "$ne") return { $nor: matches }
+  return matches.length === 1 ? matches[0]! : { $or: matches }
+}
+
 /** The database compares by type, so `5` must not be looked for as a text. */
 const valueOf = ({ choices, kind }: Field, text: string): unknown => {
   if (kind === "text") return text
-  if (kind === "date") return { $date: toIso(text.trim()) }
+  if (kind === "date") return { $date: text.trim() }
   return choices?.find((each) => String(each) === text) ?? parse(text) ?? text
 }
 
-/** A date without a zone is in the browser's, as the table shows it. The server refuses any other text. */
-const toIso = (text: string) => {
-  const [, day, time = "00:00"] = /^(\d{4}-\d\d-\d\d)(?:[ T]([\d:.]+))?$/.exec(text) ?? []
-  return new Date(`${day}T${time}`).toJSON() ?? text
+const hourMs = 3_600_000
+
+/**
+ * A date without a zone is in the browser's, as the table shows it, and stands for its whole day, minute or second
+ * (DA64). When the clocks go back, a time comes twice. Any other text has no period, and is left to the server.
+ */
+const periodsOf = (text: string) => {
+  const [, day, time] =
+    /^(\d{4}-\d\d-\d\d)(?:[ T](\d\d:\d\d(?::\d\d(?:\.\d+)?)?))?$/.exec(text) ?? []
+  const startMs = Date.parse(`${day}T${time ?? "00:00"}`)
+  if (Number.isNaN(startMs)) return []
+  if (time === undefined) return [period(startMs, new Date(startMs).setHours(24))]
+  const lengthMs = { 5: 60_000, 8: 1000 }[time.length] ?? 1
+  return [startMs, startMs + hourMs]
+    .filter((ms) => localTime(ms) === localTime(startMs))
+    .map((ms) => period(ms, ms + lengthMs))
 }
+
+const period = (fromMs: number, toMs: number) => ({
+  $gte: { $date: new Date(fromMs) },
+  $lt: { $date: new Date(toMs) }
+})
 
 const parse = (text: string): unknown => {
   try {
@@ -89,13 +121,11 @@ const parse = (text: string): unknown => {
   }
 }
 
-const isBound = (value: unknown) => isObject(value) && ("$gte" in value || "$lte" in value)
-
-/** Two bounds of a field make a range. Any other condition on the same field replaces the one before. */
-const withCondition = (filter: string, name: string, condition: unknown) => {
+/** The result matches both (DA64). An object has each name once, so a second condition on a field goes into `$and`. */
+const withCondition = (filter: string, condition: object) => {
   const parsed = parse(filter)
   const others = isObject(parsed) ? parsed : {}
-  const isRange = isBound(others[name]) && isBound(condition)
-  const merged = isRange ? Object.assign({}, others[name], condition) : condition
-  return JSON.stringify({ ...others, [name]: merged })
+  const isTaken = Object.keys(condition).some((name) => Object.hasOwn(others, name))
+  const added = isTaken ? { $and: [others["$and"] ?? [], condition].flat() } : condition
+  return JSON.stringify({ ...others, ...added })
 }

@@ -6,6 +6,7 @@ import { type Document, Following, type Shapes } from "./dataSource.ts"
 import { documentHref, idLink, preview } from "./dataValues.ts"
 import { h, type View } from "./dom.ts"
 import { bytes, counted, number, time } from "./format.ts"
+import { isoOf } from "./formControls.ts"
 import { Refused, requestJson } from "./http.ts"
 import { href, navigate } from "./router.ts"
 import {
@@ -60,7 +61,13 @@ export class Table {
     const names = [{ name: "_id" }, ...declared].map(({ name }) => name)
     const stored = this.#page?.documents.flatMap(Object.keys) ?? []
     const columns = [...new Set([...names, ...stored])].slice(0, columnsMax)
-    const fields = columns.map((name) => declared.find((each) => each.name === name) ?? { name })
+    const fields = columns.map((name) => {
+      const field = declared.find((each) => each.name === name) ?? { name }
+      if (name === "_id") return { ...field, kind: "text" as const }
+      // Without a schema, only the values tell that a column has dates.
+      const hasDates = this.#page?.documents.some((document) => isoOf(document[name]))
+      return hasDates ? { ...field, kind: "date" as const } : field
+    })
     return section(
       "table",
       collection,
@@ -73,7 +80,7 @@ export class Table {
         ),
       filterForms(
         filter,
-        fields.map((field) => (field.name === "_id" ? { ...field, kind: "text" } : field)),
+        fields,
         (filter) => this.#go({ filter }),
         filter !== "" && button("Clear", () => this.#go({ filter: "" })),
         button("Explain", () => this.#explain())

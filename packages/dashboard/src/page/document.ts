@@ -7,7 +7,7 @@ import { changesBetween, describeChanges, type Fields, merge } from "./documentC
 import { type History, historyView } from "./documentHistory.ts"
 import { h, type View } from "./dom.ts"
 import { isObject, jsonShape, ShapeForm } from "./form.ts"
-import { Refused, requestJson } from "./http.ts"
+import { Refused, requestJson, Unauthorized } from "./http.ts"
 import { href, navigate } from "./router.ts"
 import {
   button,
@@ -58,8 +58,10 @@ export class DocumentEditor {
   /** Whether the form has changes that were typed into the one before it. */
   #hasCarried = false
   #isSaving = false
+  /** Why the last edit has failed, and why the last read has. */
   #error: string | undefined
-  #notice: string | undefined
+  #readError: string | undefined
+  #isSaved = false
   #history: History | undefined
   #historyLimit = 20
 
@@ -115,12 +117,8 @@ export class DocumentEditor {
       Boolean(this.#base?.issues.length) &&
         errorMessage("This document does not match its schema, so the program cannot read it."),
       this.#form && (!isGone || this.#isChanged) && this.#formView(this.#form),
-      errorMessage(this.#error),
-      h(
-        "p",
-        { role: "status", class: "ok" },
-        this.#isSaving ? "Saving…" : !this.#isChanged && this.#notice
-      ),
+      errorMessage(this.#error ?? this.#readError),
+      this.#statusView(),
       this.#referrersView(),
       this.#history && historyView(this.#history, () => this.#loadHistory(null, 100))
     )
@@ -138,6 +136,13 @@ export class DocumentEditor {
       field.name === "_id" ? { ...field, isOptional: this.#id === undefined } : field
     )
     return { ...shape, fields }
+  }
+
+  #statusView() {
+    const isChanged = this.#isChanged && !this.#isSaving
+    const saved = isChanged ? "Saved, except for your later changes." : "Saved."
+    const props = { role: "status", class: isChanged ? "warning" : "ok" }
+    return h("p", props, this.#isSaving ? "Saving…" : this.#isSaved && saved)
   }
 
   #formView(fields: ShapeForm) {
@@ -219,26 +224,31 @@ export class DocumentEditor {
     try {
       this.#history = await requestJson<History>("history", query, { signal })
     } catch (error) {
-      this.#error = (error as Error).message
+      this.#readError = (error as Error).message
     }
   }
 
+  /** Returns whether the document was read. */
   async #load(signal: AbortSignal | null) {
     await this.#loadDocument(signal)
+    const isRead = this.#readError === undefined
     if (this.#history?.entries !== null) await this.#loadHistory(signal)
+    return isRead
   }
 
   async #loadDocument(signal: AbortSignal | null) {
     const query = { collection: this.#collection, id: this.#id! }
     try {
       const loaded = await requestJson<Loaded>("document", query, { signal })
+      this.#readError = undefined
       // A slow reply may come after a later one.
       if (loaded.rev < (this.#base?.rev ?? 0)) return
       this.#latest = loaded
       if (!this.#isChanged && loaded.rev !== this.#base?.rev) this.#show(loaded)
     } catch (error) {
-      if (error instanceof Refused && error.status === 404) this.#latest = "missing"
-      else this.#error = (error as Error).message
+      const isMissing = error instanceof Refused && error.status === 404
+      if (isMissing) this.#latest = "missing"
+      this.#readError = isMissing ? undefined : (error as Error).message
     }
   }
 
@@ -253,7 +263,8 @@ export class DocumentEditor {
     this.#filled = document
     const isReadOnly = (name: string) =>
       !this.#allowsEdits ||
-      (this.#base !== undefined && (name === "_id" || this.#base.secrets.includes(name)))
+      // The form of a new document closes with the reply, so it could not keep later input.
+      (this.#base ? name === "_id" || this.#base.secrets.includes(name) : this.#isSaving)
     const shape = (!this.#isJson && this.#shape) || jsonShape
     const noteOn = (name: string, value: unknown) => this.#noteOn(name, value)
     return (this.#form = new ShapeForm(shape, document, {
@@ -307,7 +318,24 @@ export class DocumentEditor {
     }
     const { set, unset } = changesBetween(base.document, document)
     if (Object.keys(set).length + unset.length === 0) return this.#show(base)
-    await this.#send({ _tag: "update", id: this.#id, rev: base.rev, set, unset })
+    const sentText = JSON.stringify([...fields.typed])
+    await this.#send({ _tag: "update", id: this.#id, rev: base.rev, set, unset }, async () => {
+      const isRead = await this.#load(null)
+      const latest = typeof this.#latest === "object" ? this.#latest : base
+      const saved = { ...latest, document: document as Document }
+      const isAsSent = this.#form === fields && JSON.stringify([...fields.typed]) === sentText
+      // After later input the form stays, with its focus, and the next save sends only that input (DA62).
+      if (this.#isChanged && !isAsSent) this.#base = saved
+      else this.#show(isRead ? latest : saved)
+      this.#isSaved = true
+    })
+  }
+
+  #hasStored({ _tag, set, unset }: Fields) {
+    if (_tag !== "update" || typeof this.#latest !== "object") return false
+    const { document } = this.#latest
+    const isSet = describeChanges(document, { ...document, ...(set as Fields) }) === ""
+    return isSet && (unset as Array<string>).every((name) => !Object.hasOwn(document, name))
   }
 
   #deleteQuestion() {
@@ -328,33 +356,39 @@ export class DocumentEditor {
   }
 
   /** Returns the id of the document, or undefined if the page shows why it was refused. */
-  async #send(edit: Fields) {
+  async #send(edit: Fields, onUpdated?: () => Promise<void>) {
     if (this.#isSaving) return undefined
     this.#isSaving = true
-    this.#error = this.#notice = undefined
+    this.#isSaved = false
+    this.#error = undefined
     const body = JSON.stringify({ ...edit, collection: this.#collection })
     try {
       const { id } = await requestJson<{ id: string }>("edit", {}, { method: "POST", body })
-      if (edit["_tag"] === "update") await this.#showSaved()
+      if (onUpdated) await onUpdated()
       else [this.#hasCarried, this.#form] = [false, undefined]
       return id
     } catch (error) {
       const { code, issues } = error instanceof Refused ? error.problem : ({} as Fields)
       if (issues) this.#form!.showIssues(issues as ReadonlyArray<FieldIssue>)
       else if (code === "RevisionMismatch") await this.#load(null)
-      const isExplained = issues !== undefined || code === "RevisionMismatch"
-      this.#error = `Nothing was saved${isExplained ? "." : `: ${(error as Error).message}`}`
-      // After a timeout, or without a reply, nobody knows.
-      if (!(error instanceof Refused) || error.status >= 500) this.#error = (error as Error).message
+      // An earlier attempt, whose reply was lost, may be what has changed the revision.
+      if (code === "RevisionMismatch" && this.#hasStored(edit)) await onUpdated!()
+      else this.#error = describeFailure(edit, error as Error)
       return undefined
     } finally {
       this.#isSaving = false
     }
   }
+}
 
-  async #showSaved() {
-    await this.#load(null)
-    if (typeof this.#latest === "object") this.#show(this.#latest)
-    this.#notice = "Saved."
-  }
+/** Says whether the edit is stored. After a timeout, or without a reply, nobody knows (DA63). */
+const describeFailure = ({ _tag }: Fields, error: Error) => {
+  const refused = error instanceof Refused ? error : undefined
+  const { code, issues } = refused?.problem ?? {}
+  if (issues !== undefined || code === "RevisionMismatch") return "Nothing was saved."
+  if (refused ? refused.status < 500 : error instanceof Unauthorized)
+    return `Nothing was saved: ${error.message}`
+  // An update or a delete names its revision, so it cannot take effect twice.
+  const advice = _tag === "add" ? "Check the table before you try again" : "It is safe to try again"
+  return `The edit may have been stored: ${refused?.message ?? "the server did not reply"}. ${advice}.`
 }

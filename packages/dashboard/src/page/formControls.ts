@@ -136,7 +136,7 @@ const choice = (field: FieldShape, choices: ReadonlyArray<unknown>, value: unkno
 }
 
 /** As `2026-01-31 13:00:00`, in the browser's zone. Swedish writes a date that way. */
-export const localTime = (iso: string) => new Date(iso).toLocaleString("sv")
+export const localTime = (at: string | number) => new Date(at).toLocaleString("sv")
 
 const date = (iso: string | undefined, wrap: (iso: string) => unknown): Control => ({
   hint: `time in ${Intl.DateTimeFormat().resolvedOptions().timeZone}`,

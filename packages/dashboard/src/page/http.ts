@@ -32,6 +32,9 @@ export const request = async (
     ...init,
     cache: "no-store",
     headers: token.get() ? { authorization: `Bearer ${token.get()}` } : {}
+  }).catch((cause) => {
+    const doubt = init?.method === "POST" ? ", but may have carried out the request" : ""
+    throw new Error(`The dashboard's server did not reply${doubt}.`, { cause })
   })
   if (response.ok) return response
   const { status } = response

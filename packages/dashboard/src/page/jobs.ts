@@ -132,13 +132,15 @@ export class JobsPanel implements Panel {
   #jobView(id: string) {
     // Only the rows of the current page are drawn.
     const job = this.#listing.page!.jobs.find((each) => each.id === id)!
-    const { cause, group, payload, priority, queue, state } = job
+    const { cause, group, isRunning, payload, priority, queue, state, waitsFor } = job
+    const awaitsRetry = state === "pending" && cause !== undefined && !isRunning && !waitsFor
+    const actions = [...(awaitsRetry ? (["run now"] as const) : []), ...actionsByState[state]]
     const isPaused = this.#summary()?.pausedGroups?.names.includes(group!) === true
     return [
       fields({ Payload: payload, Group: group, Priority: priority?.toString(), Cause: cause }),
       group !== undefined && Actions.areAllowed && this.#pauseButton(isPaused, group),
-      this.#actions.buttons(`the job ${id}`, actionsByState[state], (action) =>
-        steer("distri/SteerJobs", { queue, id, action })
+      this.#actions.buttons(`the job ${id}`, actions, (action) =>
+        steer("distri/SteerJobs", { queue, id, action: action === "run now" ? "retry" : action })
       )
     ]
   }

@@ -3,11 +3,14 @@ import type { Status, Verdict } from "../internal/api.ts"
 import { redraw } from "./dom.ts"
 import { time } from "./format.ts"
 import { requestJson, sleep, Unauthorized } from "./http.ts"
+import { transitionVerdict } from "./transition.ts"
 
 const requestTimeoutMs = 6000
 const retryDelayMs = 1000
 /** The server polls the cloud again in `nextInMs`. The page waits this much longer for its next request. */
 const pollMarginMs = 10
+/** A server that is away for longer has ended, and is not restarting with its nodes. */
+const restartMaxMs = 90_000
 
 /** The latest status, and the error of the latest poll if that has failed. */
 export const live: { status?: Status; error?: Error | undefined } = {}
@@ -41,6 +44,8 @@ const untilVisible = async () => {
 
 export const currentVerdict = (): Verdict => {
   const { error, status } = live
+  const transition = status?.supervisor?.transition
+  if (transition && Date.now() - status.atMs < restartMaxMs) return transitionVerdict(transition)
   if (error === undefined)
     return status?.verdict ?? { level: "unknown", summary: "Connecting…", detail: "" }
   return {

@@ -46,18 +46,20 @@ export const faultsSection = (
       )
     )
   )
-  const { otherCount } = supervisor
+  const { otherCount, transition } = supervisor
   const resize =
     otherCount !== undefined &&
-    button(otherCount === 1 ? "Run one node" : `Run ${otherCount} nodes`, () =>
-      post("resize", { count: String(otherCount) })
+    button(
+      otherCount === 1 ? "Run one node" : `Run ${otherCount} nodes`,
+      () => post("resize", { count: String(otherCount) }),
+      { "aria-disabled": transition !== undefined }
     )
   return section(
     "faults",
     "Faults",
     "only in distri dev",
     h("ol", {}, ...items),
-    resize && h("p", {}, resize, " ", muted("Data is preserved.")),
+    resize && h("p", { class: "tools" }, resize, muted("Data is preserved.")),
     errorMessage(faultError)
   )
 }

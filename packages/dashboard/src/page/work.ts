@@ -19,7 +19,7 @@ export const steer = <Name extends SteeringService["_tag"]>(name: Name, payload:
   requestJson<unknown>(name, { payload: JSON.stringify(payload) }, { method: "POST" })
 
 export type Action = "cancel" | "retry" | "delete"
-type AnyAction = Action | "pause" | "resume"
+type AnyAction = Action | "pause" | "resume" | "run now"
 
 /** The buttons that steer something, and the outcome of the last one that was pressed. */
 export class Actions {
@@ -34,7 +34,7 @@ export class Actions {
     this.#onDone = onDone
   }
 
-  /** `subject` is what the actions apply to, such as "the run 3f2a". All but `retry` and `resume` ask first. */
+  /** `subject` is what the actions apply to, such as "the run 3f2a". Those that stop work ask first. */
   buttons<A extends AnyAction>(
     subject: string,
     actions: ReadonlyArray<A>,
@@ -68,8 +68,8 @@ export class Actions {
   }
 
   async #perform(action: AnyAction, subject: string, send: () => Promise<unknown>) {
-    if (action !== "retry" && action !== "resume" && !confirm(`${capitalized(action)} ${subject}?`))
-      return
+    const stopsWork = action === "cancel" || action === "delete" || action === "pause"
+    if (stopsWork && !confirm(`${capitalized(action)} ${subject}?`)) return
     this.#isBusy = true
     this.#outcome = ""
     this.#failure = undefined
@@ -87,6 +87,7 @@ export class Actions {
 const pastTense = {
   cancel: "Asked to cancel",
   retry: "Retried",
+  "run now": "Asked to run",
   delete: "Deleted",
   pause: "Paused",
   resume: "Resumed"

@@ -208,9 +208,16 @@ const cronRows = ({
       h(
         "td",
         { colspan: 4 },
-        h("small", { class: "over" }, `${counted(failed, "run")} failed`),
-        messageActions.buttons(`the failed runs of ${name}`, ["retry", "delete"], (action) =>
-          steer("distri/SteerMessage", { id: `ClusterCron/${name}`, action })
+        h(
+          "div",
+          { class: "tools" },
+          h("small", { class: "over" }, `${counted(failed, "run")} failed`),
+          messageActions.buttons(
+            `the failed runs of ${name}`,
+            ["retry", "delete"],
+            (action) => steer("distri/SteerMessage", { id: `ClusterCron/${name}`, action }),
+            " failed runs"
+          )
         )
       )
     ),
@@ -246,7 +253,9 @@ const heldSection = ({ held, heldCount }: Summary) => {
     const { entityId, entityType, id, isFailed, sentAt, tag } = message
     const state = isFailed ? "failed" : message.state
     const cells = [stateCell(state), labelled("Sent", dateTime(sentAt)), gistCell(message)]
-    return messageRow(id, undefined, cells, `${tag} to ${entityType}/${entityId}`)
+    const [, cron] = /^ClusterCron\/(.*)/s.exec(entityType) ?? []
+    const label = cron ? `Run of the cron job ${cron}` : `${tag} to ${entityType}/${entityId}`
+    return messageRow(id, undefined, cells, label)
   })
   return section(
     "held",

@@ -16,6 +16,7 @@ export interface Poll {
   readonly error: string | undefined
   readonly work?: Work | undefined
   readonly isDevelopment?: boolean
+  readonly transition?: string | undefined
 }
 
 /** The hash of a node's database at one version. */
@@ -41,7 +42,7 @@ const { compare: compareNames } = new Intl.Collator("en", { numeric: true })
 const byVersion = (a: Reply, b: Reply) => b.stats.version - a.stats.version
 
 export const step = (previous: State | undefined, poll: Poll): State => {
-  const { atMs, error, isDevelopment = false, samples, work } = poll
+  const { atMs, error, isDevelopment = false, samples, transition, work } = poll
   const previousOverview = previous?.overview
   const replies = samples.flatMap(({ reply }) => reply ?? [])
   const mostUpToDate = replies.toSorted(byVersion)[0]?.stats
@@ -67,6 +68,7 @@ export const step = (previous: State | undefined, poll: Poll): State => {
     database,
     engine,
     isDevelopment,
+    transition,
     atMs,
     nodes,
     leader,

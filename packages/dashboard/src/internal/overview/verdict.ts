@@ -7,6 +7,7 @@ import { describeHold } from "@distri/core/cloud/MoveServices"
 import { counted, duration, list, number, percent } from "../../page/format.ts"
 import { sum } from "../../page/series.ts"
 import { isNearlyFull } from "../../page/space.ts"
+import { transitionVerdict } from "../../page/transition.ts"
 import type { Json, Level, Overview, Verdict } from "../api.ts"
 import { isSilent, limits, type TrackedNode } from "./nodes.ts"
 
@@ -19,6 +20,8 @@ export interface Facts {
   readonly engine: Verdict | undefined
   /** Under `distri dev`, nobody expects redundancy. */
   readonly isDevelopment: boolean
+  /** What `distri dev` was doing when the poll began. */
+  readonly transition: string | undefined
   readonly leaderlessForMs: number
   readonly voters: ReadonlyArray<string>
   /** The voters that are silent (`isSilent`), or that are not among `nodes`. */
@@ -43,6 +46,7 @@ const verdict = (level: Level, summary: string, detail: string): Verdict => ({
 
 /** While writes go on, a problem of workflows, storage or indexes makes the verdict yellow. One of the nodes comes first. */
 export const verdictOf = (facts: Facts): Verdict => {
+  if (facts.transition !== undefined) return transitionVerdict(facts.transition)
   const cloud = cloudVerdict(facts)
   const { database } = facts
   if (database && (database.isFull ?? database.utilization >= 1) && cloud.level !== "critical")
@@ -152,10 +156,10 @@ const cloudVerdict = (facts: Facts): Verdict => {
     )
   const heldFor = nodes.find(({ reply }) => reply?.heldFor !== undefined)?.reply?.heldFor
   if (heldFor !== undefined) return { level: "critical", ...describeHold(heldFor) }
-  // Whether other servers, such as NATS JetStream, keep the log.
-  const isLogExternal = nodes.some(
-    ({ lastReply }) => lastReply && usesExternalEngine(lastReply.stats)
-  )
+  const stats = nodes.flatMap(({ lastReply }) => lastReply?.stats ?? [])
+  // Whether other servers, such as NATS JetStream, keep the log. A node that has just joined knows no voters either.
+  const isLogExternal =
+    stats.some(usesExternalEngine) && stats.every(({ voters }) => voters.length === 0)
   if (engine?.level === "critical")
     return verdict("critical", engine.summary, `${engine.detail} ${servicesUnaffected}`)
   if (engine !== undefined && divergentNodes.length === 0)
@@ -169,6 +173,8 @@ const cloudVerdict = (facts: Facts): Verdict => {
     return replicas
   if (leader === undefined)
     return isLogExternal ? externalLeaderlessVerdict(facts) : embeddedLeaderlessVerdict(facts)
+  if (stats.every(({ state }) => state === "starting" || state === "catchingUp"))
+    return verdict("warning", "Writes are waiting: no node is ready yet.", nodeProblem(facts) ?? "")
   if (divergentNodes.length > 0)
     return verdict(
       "warning",

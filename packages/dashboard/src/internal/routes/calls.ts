@@ -42,7 +42,7 @@ const callRoute = (client: Client["Service"], allowed: Allowed): Route => ({
         as === undefined
           ? yield* namedUser(client, service, json)
           : yield* explainAccounts(borrowUser(client, as, service))
-      return yield* Effect.mapError(client.sendData(body, service, { user }), explain)
+      return yield* Effect.mapError(client.sendData(body, service, { user }), explain(allowed))
     }).pipe(Effect.scoped)
     yield* exchange.send(200, bytesType, reply)
   })
@@ -66,7 +66,7 @@ const namedUser = Effect.fnUntraced(function* (
 })
 
 /** Each problem keeps the status and the code that the gateway would give it. */
-const explain = (error: CallError) => {
+const explain = (allowed: Allowed) => (error: CallError) => {
   const { _tag: code, message } = error
   switch (error._tag) {
     case "ServiceNotFound":
@@ -81,7 +81,7 @@ const explain = (error: CallError) => {
       return new Problem(
         403,
         error.reason.startsWith("it needs a user")
-          ? `${error.service} needs a user, and the call has none; choose whom to call as, which needs the dashboard's option allowEdits`
+          ? `${error.service} needs a user, and the call has none; ${allowed.edits ? 'choose one in "Call as"' : "to call as one, start the dashboard with the option allowEdits"}`
           : message,
         { code }
       )

@@ -63,7 +63,8 @@ export const resizeRoute = ({ resize, status }: Supervisor["Service"]): Route =>
     const { count } = yield* decodeResize(exchange)
     if (resize === undefined || Number(count) !== status().otherCount)
       return yield* Effect.fail(new Problem(409, `cannot change to ${count} nodes now`))
-    // The reply goes first, since the dashboard stops with the cloud.
-    yield* Effect.ensuring(exchange.sendJson(JSON.stringify(status())), resize(Number(count)))
+    // The dashboard stops with the cloud, but its server finishes this request first.
+    yield* resize(Number(count))
+    yield* exchange.sendJson(JSON.stringify(status()))
   })
 })
