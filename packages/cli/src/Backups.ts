@@ -158,7 +158,8 @@ export const restore = Command.make(
       const bytes = Progress.ofBytes(source, "verifying", size)
       if (data.length > 0) return yield* prepareFolders(data, bytes, file, replayed?.pinned)
       if (check) return yield* Effect.flatMap(verifyWithKeys(bytes, file), (it) => show(file, it))
-      const collections = yield* openCollections(replayed?.path ?? file, source)
+      const opened = yield* openCollections(replayed?.path ?? file, source)
+      const { collections } = opened
       const known = collections.map(({ name }) => name)
       for (const name of names)
         if (!known.includes(name)) yield* notFound("backed-up collection", name, known)
@@ -184,13 +185,19 @@ export const restore = Command.make(
             clientLayer
           )
         return yield* Effect.provide(
-          skipTriggers(Filtered.restore(collections, names, how), how),
+          skipTriggers(Filtered.restore(opened, names, how), how),
           clientLayer
         )
       }
       yield* restoreIntoRunningCloud(
         selected.map((collection) => ({ ...collection, name: newName ?? collection.name })),
-        { ...options, all, location, replayed }
+        {
+          ...options,
+          all,
+          location,
+          replayed,
+          backup: newName ? { collections, schedules: undefined } : opened
+        }
       )
     },
     Effect.scoped,
@@ -318,6 +325,6 @@ const restoreIntoRunningCloud = Effect.fnUntraced(function* (
     ADDED: ({ added }) => added,
     REPLACED: ({ replaced }) => replaced,
     KEPT: ({ kept }) => kept,
-    DEFINITION: ({ created }) => (created ? "from the backup" : "unchanged")
+    DEFINITION: ({ created }) => (created ? "created" : "unchanged")
   })
 }, Effect.provide(clientLayer))

@@ -3,10 +3,12 @@ import { Backup } from "@distri/core"
 import { Load } from "@distri/core/rpc/Load"
 import * as Sha256 from "@distri/core/sha256"
 import { FileRecords } from "@distri/core/database/node/internal/fileRecords"
+import { schedulesCollection } from "@distri/core/database/node/internal/systemCollections"
 import * as NodeLoad from "@distri/node/NodeLoad"
 import * as Chunks from "@distri/store/snapshot/Chunks"
 import * as Snapshot from "@distri/store/snapshot/Snapshot"
 import * as Base from "@distri/store/state/Base"
+import { definitionOf } from "@distri/store/state/Builds"
 import { uniqueValues } from "@distri/store/state/Indexes"
 import * as Tree from "@distri/store/tree/Tree"
 import * as Packed from "@distri/store/value/Packed"
@@ -87,6 +89,8 @@ export const verifyWithKeys = Effect.fnUntraced(
   )
 )
 
+export type Opened = Effect.Success<ReturnType<typeof openCollections>>
+
 /** Verifies a backup. Its collections read their documents from the file again, within the scope. */
 export const openCollections = Effect.fnUntraced(function* (file: string, source: Files.Bytes) {
   const isRegular = file !== "-" && (yield* Files.sizeOf(file)) !== undefined
@@ -99,11 +103,19 @@ export const openCollections = Effect.fnUntraced(function* (file: string, source
   const verified = yield* Backup.decode(bytes, Files.inputNameOf(file), verifier)
   const read = (name: string, count: number) => documentsOf(path, offsets.get(name)!, name, count)
   const records = Tree.get(verified.state.collections, FileRecords.collection)
-  return Backup.summaryOf(verified).collections.map((collection): Backup.Collection<UserError> => ({
-    ...collection,
-    documents: read(collection.name, collection.count),
-    ...(records && { files: read(FileRecords.collection, Base.size(records)) })
-  }))
+  const collections = Backup.summaryOf(verified).collections.map(
+    (collection): Backup.Collection<UserError> => ({
+      ...collection,
+      documents: read(collection.name, collection.count),
+      ...(records && { files: read(FileRecords.collection, Base.size(records)) })
+    })
+  )
+  const stored = Tree.get(verified.state.collections, schedulesCollection)
+  const schedules = stored && {
+    definition: { indexes: definitionOf(stored).indexes },
+    documents: read(schedulesCollection, Base.size(stored))
+  }
+  return { collections, schedules }
 })
 
 /** The record of the collection is in the chunk at `offset`, and its documents follow it. */

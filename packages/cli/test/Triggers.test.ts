@@ -121,14 +121,13 @@ it.live("[TG7] a full restore fires nothing, and no other restore counts a chang
 )
 
 it.live(
-  "[TG7] a partial restore does not overwrite what triggers maintain, or says what to backfill",
+  "[TG7] [BK33] a partial restore leaves a sum to its trigger if a newer document stays",
   () =>
     Effect.gen(function* () {
-      const { file, succeed, text, total } = yield* start
-      const kept = "orders maintain amounts, so it gets only the documents that are still missing"
+      const { error, file, succeed, text, total } = yield* start
       yield* succeed(`db add orders {"_id":"b","shop":"s","cents":4}`)
       for (const flags of ["--filter {}", "--on-conflict replace"]) {
-        assert.include((yield* succeed(`restore ${file} --all ${flags} --yes`)).stderr, kept)
+        yield* succeed(`restore ${file} --all ${flags} --yes`)
         assert.equal(yield* total, 5)
       }
       yield* succeed(`restore ${file} --all --filter {} --drop --yes`)
@@ -140,8 +139,9 @@ it.live(
       yield* succeed(`restore ${file} --collection shops --collection orders --collection amounts`)
       assert.equal(yield* total, 1)
       yield* succeed(`db update orders a {"cents":5}`)
-      const { stderr } = yield* succeed(`restore ${file} --collection amounts --filter {} --yes`)
-      assert.include(stderr, "the triggers of orders maintain amounts; backfill it")
+      yield* succeed(`restore ${file} --collection amounts --filter {} --yes`)
+      assert.include(yield* error(`restore ${file} --collection amounts --drop`), "would stay")
+      assert.equal(yield* total, 5)
     }).pipe(Effect.scoped)
 )
 

@@ -8,7 +8,8 @@ import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import { readObject } from "../db/Arguments.ts"
-import { awaitCascades, listReferences } from "../db/Cascades.ts"
+import type { Opened } from "../backupFile.ts"
+import { listReferences } from "../db/Cascades.ts"
 import { announce } from "../db/checks.ts"
 import { type Checked, listChecked } from "../db/dataPath.ts"
 import * as Deletions from "../db/deletions.ts"
@@ -20,6 +21,7 @@ import * as Progress from "../Progress.ts"
 import { members, refuseOwnerless } from "./access.ts"
 import * as Plan from "./plan.ts"
 import * as Preview from "./preview.ts"
+import * as Schedules from "./schedules.ts"
 import * as Triggered from "./triggered.ts"
 import * as Upgrading from "./upgrading.ts"
 import * as Whole from "./whole.ts"
@@ -46,22 +48,16 @@ export const parseFilter = Effect.fnUntraced(function* (argument: string) {
 
 const none: ReadonlySet<string> = new Set()
 
-const changesOf = (plan: Plan.Plan, { drop, keeps }: Options) => {
-  const [replace, remove] = [keeps ? none : plan.changed, drop ? plan.newer : none]
-  return { ...plan, replace, remove, count: plan.missing.size + replace.size + remove.size }
-}
-type Changes = ReturnType<typeof changesOf>
+type Changes = Plan.Changes
 
 /** Without `named`, the filter applies to all collections. */
 export const restore = Effect.fnUntraced(function* (
-  stored: ReadonlyArray<Plan.Source>,
+  backup: Opened,
   named: ReadonlyArray<string>,
   options: Options
 ) {
-  if ((yield* awaitCascades).length > 0)
-    return yield* failCommand(
-      "a cascade is under way, which could delete what this restores; repeat the command once distri db cascades lists none"
-    )
+  yield* Whole.requireNoCascade
+  const stored = backup.collections
   const [references, upgrade] = [yield* listReferences, yield* Upgrading.make]
   const all = stored.map((each) => ({ ...each, documents: upgrade(each.name, each.documents) }))
   const selected = all.filter(({ name }) => named.length === 0 || named.includes(name))
@@ -70,22 +66,17 @@ export const restore = Effect.fnUntraced(function* (
   if (selected.length === 1 && checked.has(selected[0]!.name))
     yield* checkWriter(selected[0]!.name, options.filter, selected[0]!.documents)
   const plans = yield* Plan.make({ ...options, all, selected, references, upgrade, checked, named })
-  const sources = plans.map(({ source }) => source)
-  const { adviceFor, isHistory, maintained } = yield* Triggered.examine(
-    checked,
-    sources,
-    references
-  )
-  const wanted = plans.map((plan) => {
-    const { name } = plan.source
-    if (maintained.has(name)) return changesOf(plan, { ...options, drop: false, keeps: true })
-    // A history keeps its later entries, and what was erased stays so.
-    return changesOf(isHistory(name) && !named.includes(name) ? onlyMissing(plan) : plan, options)
-  })
-  const advice = adviceFor(
-    wanted.flatMap(({ changed, count, newer, source }) =>
-      count > 0 || (maintained.has(source.name) && changed.size + newer.size > 0) ? source.name : []
-    )
+  const { firing, isHistory } = yield* Triggered.list(checked)
+  const { client, part: wanted } = yield* Triggered.examine(
+    { checked, firing, backup: stored, references },
+    plans.map((plan) => {
+      const { name } = plan.source
+      // A history keeps its later entries, and what was erased stays so.
+      return Plan.changesOf(
+        isHistory(name) && !named.includes(name) ? onlyMissing(plan) : plan,
+        options
+      )
+    })
   )
   const concerned = wanted.filter((each) => each.count + each.same.size + leftIn(each) > 0)
   // A collection may have been empty at that moment.
@@ -99,17 +90,21 @@ export const restore = Effect.fnUntraced(function* (
     concerned.map(({ remove, source }) => ({ collection: source.name, ids: [...remove] })),
     (name, id) => concerned.some(({ replace, source }) => source.name === name && replace.has(id))
   )
-  const total = yield* show(concerned, consequences)
-  yield* noteHints(advice)
+  const shown = yield* show(concerned, consequences)
+  const schedules = yield* Schedules.prepare(
+    backup,
+    (...it) => Plan.restores(wanted, ...it),
+    options
+  )
+  const total = shown + schedules.count
   if (total === 0) return yield* note("there is nothing to change")
   yield* Effect.forEach(consequences, (each) => refuseLoss(stored, checked, each))
   if (options.restoreAccess && checked.has(members)) yield* checkOwners(concerned, isDeleted)
-  const last = concerned.filter(({ source }) => maintained.has(source.name))
   const load = yield* prepareLoad(
     checked,
-    concerned.filter((each) => !last.includes(each)),
+    concerned,
     (name, id) => isDeleted(name, id) && !mustWait(name, id)
-  )
+  ).pipe(Effect.provideService(Client, client))
   if (!(yield* Preview.confirmByFlag(total, options))) return
   yield* announce(`restores ${plural(total, "document")}`)
   yield* Effect.gen(function* () {
@@ -118,10 +113,12 @@ export const restore = Effect.fnUntraced(function* (
     const deleting = { checked, filter: options.filter, onProgress }
     // Most deletes go first, since such a document may have a unique key of the backup's.
     yield* deleteNewer(concerned, deleting, (name, id) => !mustWait(name, id))
+    // The triggers of a large cascade may write what is replaced next.
+    if (firing.length > 0) yield* Whole.requireNoCascade
     yield* load(onProgress)
     yield* deleteNewer(concerned, deleting, mustWait)
-    if (last.length > 0) yield* (yield* prepareLoad(checked, last, () => false, "keep"))(onProgress)
-  }).pipe(Effect.scoped)
+    yield* schedules.write
+  }).pipe(Effect.provideService(Client, client), Effect.scoped)
   yield* note(`changed ${plural(total, "document")}`)
 })
 
@@ -246,8 +243,7 @@ type OnProgress = (documents: number) => Effect.Effect<void>
 const prepareLoad = Effect.fnUntraced(function* (
   checked: Checked,
   all: ReadonlyArray<Changes>,
-  isDropped: (collection: string, id: string) => boolean,
-  onConflict: "replace" | "keep" = "replace"
+  isDropped: (collection: string, id: string) => boolean
 ) {
   const { documents } = yield* Client
   const collections = all
@@ -264,10 +260,10 @@ const prepareLoad = Effect.fnUntraced(function* (
     "BackupError",
     ({ issue }) => failCommand(issue)
   )
-  const target = yield* Whole.prepare(checked, collections, onConflict, isDropped)
-  const sources = collections.map(Whole.withFilesChecked)
+  const target = yield* Whole.prepare(checked, collections, "replace", isDropped)
+  const sources = (yield* Whole.withDefinitions(collections)).map(Whole.withFilesChecked)
   return (onProgress: OnProgress) =>
-    Backup.restore(target, sources, { onConflict, onProgress }).pipe(
+    Backup.restore(target, sources, { onConflict: "replace", onProgress }).pipe(
       Effect.catchTag("AddAllFailed", ({ reason }) => incomplete(reason))
     )
 })

@@ -35,6 +35,8 @@ export interface Plan {
   readonly orphaned: Set<string>
   /** It differs from the backup, and stays so because it decides about access. */
   readonly withheld: Set<string>
+  /** Any version. The document belongs to a match by `cascade`. */
+  readonly below: Set<string>
   /** By reference: the deleted documents that those to be written name, and that stay deleted. */
   readonly dangling: Map<ReferenceInfo, Set<string>>
 }
@@ -75,7 +77,7 @@ export const make = Effect.fnUntraced(function* (request: Request) {
   return inOrder(plans, request.references).filter(
     (plan) =>
       request.selected.includes(plan.source) ||
-      plan.missing.size + plan.orphaned.size + plan.withheld.size > 0
+      plan.missing.size + plan.orphaned.size + plan.withheld.size + plan.below.size > 0
   )
 })
 
@@ -88,6 +90,7 @@ export const emptyPlan = (source: Source): Plan => ({
   newer: new Set(),
   orphaned: new Set(),
   withheld: new Set(),
+  below: new Set(),
   dangling: new Map()
 })
 
@@ -106,6 +109,28 @@ const absent = Effect.fnUntraced(function* (collection: string, ids: Iterable<st
 
 const documentsOf = ({ count, documents, name }: Source) =>
   Progress.ofItems(documents, `reading ${name}`, count)
+
+/** Compares a whole collection. */
+export const ofAll = (checked: Checked, upgrade: Upgrade, source: Source) => {
+  const plan = emptyPlan({ ...source, documents: upgrade(source.name, source.documents) })
+  return Effect.as(compare({ checked, upgrade, filter: {}, matches: () => true }, plan), plan)
+}
+
+const none: ReadonlySet<string> = new Set()
+
+/** `keeps` leaves the documents that have changed, and `drop` deletes those that the backup lacks. */
+export const changesOf = (plan: Plan, { drop, keeps }: Record<"drop" | "keeps", boolean>) => {
+  const [replace, remove] = [keeps ? none : plan.changed, drop ? plan.newer : none]
+  return { ...plan, replace, remove, count: plan.missing.size + replace.size + remove.size }
+}
+export type Changes = ReturnType<typeof changesOf>
+
+/** Whether the document ends as it is in the backup. */
+export const restores = (all: ReadonlyArray<Changes>, collection: unknown, id: string) =>
+  all.some(
+    ({ missing, remove, replace, same, source }) =>
+      source.name === collection && [missing, remove, replace, same].some((ids) => ids.has(id))
+  )
 
 export const getAll = (
   { upgrade }: Pick<Request, "upgrade">,
@@ -138,8 +163,8 @@ export const compare = Effect.fnUntraced(function* (request: Comparison, plan: P
 })
 
 /** Visits each of `documents` with the one that the cloud has under its id. */
-const forEachWithCurrent = <E, R>(
-  request: Comparison,
+export const forEachWithCurrent = <E, R>(
+  request: Pick<Request, "upgrade">,
   collection: string,
   documents: Stream.Stream<Document, E, R>,
   visit: (document: Document, current: Document | undefined) => void
@@ -209,7 +234,7 @@ const addCascaded = Effect.fnUntraced(function* (
         )
         for (const id of own) seen.add(id)
         for (const [id, document] of byId) if (!seen.has(id)) addLinks(waiting, document, path)
-        for (const id of batch) if (!byId.has(id)) plans.get(from)!.missing.add(id)
+        for (const id of own) plans.get(from)![byId.has(id) ? "below" : "missing"].add(id)
         queue.push({ name: from, ids: own })
       }
     }

@@ -3,10 +3,12 @@
  * bring back access or to cascade (BK20, BK21).
  */
 import { Backup, Client } from "@distri/core"
+import { fetchShapes } from "@distri/core/client/editing"
 import { listTriggers, withoutTriggers } from "@distri/core/client/triggers"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import * as Struct from "effect/Struct"
+import type { Opened } from "../backupFile.ts"
 import { awaitCascades, listReferences } from "../db/Cascades.ts"
 import { type Checked, idsOf, listChecked } from "../db/dataPath.ts"
 import * as Deletions from "../db/deletions.ts"
@@ -18,10 +20,12 @@ import * as Progress from "../Progress.ts"
 import { grantsAccess, members, refuseOwnerless, users } from "./access.ts"
 import * as Plan from "./plan.ts"
 import * as Preview from "./preview.ts"
+import * as Schedules from "./schedules.ts"
 import * as Triggered from "./triggered.ts"
 import * as Upgrading from "./upgrading.ts"
 
 export interface Options extends Preview.Confirmation {
+  readonly backup: Opened
   readonly location: string
   readonly at: string | undefined
   readonly all: boolean
@@ -41,8 +45,7 @@ export const restore = Effect.fnUntraced(function* (given: Sources, options: Opt
   const { documents } = client
   const { all, drop, onConflict = "fail" } = options
   const names = given.map(({ name }) => name)
-  // The nodes refuse the id of a deleted document until its cascade has ended.
-  yield* Effect.ignore(awaitCascades)
+  yield* requireNoCascade
   const occupied = drop ? [] : yield* Effect.filter(names, hasDocuments)
   if (occupied.length > 0 && onConflict === "fail")
     return yield* failCommand(
@@ -50,16 +53,18 @@ export const restore = Effect.fnUntraced(function* (given: Sources, options: Opt
     )
   const isExact = all && occupied.length === 0
   const checked: Checked = isExact ? new Set() : yield* listChecked(options.unchecked)
-  const { advice, last, sources } = yield* besideTriggers(checked, given, options)
+  const keeps = onConflict === "keep"
+  if (drop && checked.size > 0) yield* refuseTriggers(names)
+  const defined = yield* withDefinitions(given)
+  if (!keeps) yield* checkFit(checked, given, defined)
+  const { isRestored, sources, tool } = yield* besideTriggers(checked, defined, options)
   const check = Effect.gen(function* () {
-    if (!isExact && !options.restoreAccess)
-      yield* refuseAccess(checked, sources, onConflict === "keep")
-    if (drop && checked.size > 0) yield* refuseTriggers(names)
+    if (!isExact && !options.restoreAccess) yield* refuseAccess(checked, sources, keeps)
     if (drop && checked.size > 0) yield* refuseCascades(checked, sources)
     const restored = sources.find(({ name }) => name === members)?.documents
     if (restored && checked.has(members))
-      yield* refuseOwnerless({ restored, isDeleted: () => drop, keeps: onConflict === "keep" })
-    yield* Backup.checkFiles(documents, sources, onConflict === "keep")
+      yield* refuseOwnerless({ restored, isDeleted: () => drop, keeps })
+    yield* Backup.checkFiles(documents, sources, keeps)
   })
   yield* check
   const target = yield* prepare(
@@ -68,13 +73,13 @@ export const restore = Effect.fnUntraced(function* (given: Sources, options: Opt
     drop ? "replace" : onConflict,
     () => drop,
     useFilter
-  )
-  yield* noteHints(advice)
+  ).pipe(Effect.provideService(Client, tool))
+  const schedules = yield* Schedules.prepare(options.backup, isRestored, { ...options, keeps })
   const outcome = yield* confirm(checked, sources, options)
   if (outcome === "previewed") return []
   // The cloud may have changed while the prompt waited.
   if (outcome === "answered") yield* check
-  const total = [...sources, ...last].reduce((sum, { count }) => sum + count, 0)
+  const total = sources.reduce((sum, { count }) => sum + count, 0)
   const onProgress = yield* Progress.counter("restoring", total)
   // A full restore also brings back what the triggers have written.
   const skipsTriggers = isExact || options.unchecked
@@ -84,34 +89,77 @@ export const restore = Effect.fnUntraced(function* (given: Sources, options: Opt
     onConflict,
     onProgress
   })
-  if (last.length === 0) return results
-  const keeping = yield* prepare(checked, last, "keep", () => false)
-  const rest = { onConflict: "keep", onProgress } as const
-  return [...results, ...(yield* Backup.restore(keeping, last.map(withFilesChecked), rest))]
+  return yield* Effect.as(schedules.write, results)
 }, Effect.scoped)
 
-/** Sets apart what triggers maintain, keeps the entries of histories, and puts parents first (TG7). */
+export const requireNoCascade = Effect.flatMap(awaitCascades, ({ length }) =>
+  length === 0
+    ? Effect.void
+    : failCommand(
+        "a cascade is under way, which could delete what this restores; repeat the command once distri db cascades lists none"
+      )
+)
+
+/** Gives each collection the definition that it will have: the stored one, else the declared one, else the backup's (BK5). */
+export const withDefinitions = Effect.fnUntraced(function* (all: Sources) {
+  const client = yield* Client
+  const { collections } = yield* fetchShapes(client)
+  return yield* Effect.forEach(all, (source) =>
+    Effect.map(Backup.describe(client.documents, source.name), (stored): Plan.Source => {
+      const declared = collections.findLast(({ name }) => name === source.name)?.definition
+      return { ...source, definition: stored ?? declared ?? source.definition }
+    })
+  )
+})
+
+const checkFit = Effect.fnUntraced(function* (checked: Checked, given: Sources, defined: Sources) {
+  const upgrade = checked.size > 0 ? yield* Upgrading.make : Upgrading.none
+  for (const [at, source] of given.entries()) {
+    const documents = upgrade(source.name, source.documents)
+    yield* Backup.checkFit({ ...source, documents }, defined[at]!.definition)
+  }
+})
+
+/** Leaves out what triggers must keep up, keeps the entries of histories, and puts parents first (TG7, BK33). */
 const besideTriggers = Effect.fnUntraced(function* (
   checked: Checked,
   given: Sources,
-  { all, drop, onConflict }: Options
+  { all, backup, drop, onConflict }: Options
 ) {
-  const triggers = checked.size === 0 || drop ? [] : yield* Client.use(listTriggers)
+  const { all: triggers, firing, isHistory } = yield* Triggered.list(checked)
   const references = triggers.length === 0 ? [] : yield* listReferences
-  const { adviceFor, isHistory, maintained } = yield* Triggered.examine(checked, given, references)
-  const last = given.filter(({ name }) => !drop && maintained.has(name))
-  const kept = given.filter((each) => !last.includes(each))
-  const ordered = Plan.inOrder(new Map(kept.map((each) => [each.name, each])), references)
-  const sources = yield* Effect.forEach(ordered, (source) =>
-    all && onConflict === "replace" && isHistory(source.name)
-      ? Effect.map(planOf(checked, Upgrading.none, source), ({ missing }) => ({
-          ...source,
-          count: missing.size,
-          documents: Stream.filter(source.documents, ({ _id }) => missing.has(_id))
-        }))
-      : Effect.succeed(source)
+  const ordered = Plan.inOrder(new Map(given.map((each) => [each.name, each])), references)
+  const keeps = onConflict === "keep"
+  if (triggers.length === 0 && !(keeps && backup.schedules)) {
+    const isRestored = (name: unknown) => given.some((each) => each.name === name)
+    return { isRestored, sources: [...given], tool: yield* Client }
+  }
+  const upgrade = checked.size > 0 ? yield* Upgrading.make : Upgrading.none
+  const wanted = yield* Effect.forEach(ordered, (source) =>
+    Effect.map(Plan.ofAll(checked, upgrade, source), (plan) =>
+      Plan.changesOf(plan, { drop, keeps: keeps || (all && isHistory(source.name)) })
+    )
   )
-  return { sources, last, advice: adviceFor(given.map(({ name }) => name)) }
+  const request = { checked, firing, backup: backup.collections, references: [] }
+  const { client: tool, part } = yield* Triggered.examine(request, wanted)
+  const isRestored = (name: unknown, id: string) => Plan.restores(part, name, id)
+  const sources = yield* Effect.forEach(part, ({ changed, replace, source }, at) => {
+    if (drop && replace.size < wanted[at]!.replace.size)
+      return failCommand(
+        `triggers derive documents of ${source.name} from changes that would stay, so nothing was restored; add --filter '{}', which leaves those to the triggers`
+      )
+    if (drop || keeps) return Effect.succeed(source)
+    const documents = Stream.filter(
+      source.documents,
+      ({ _id }) => !changed.has(_id) || replace.has(_id)
+    )
+    return Effect.succeed({
+      ...source,
+      documents,
+      count: source.count - changed.size + replace.size
+    })
+  })
+  return { isRestored, sources, tool }
 })
 
 /** Fails if the operator declines. Compares the documents only if somebody reads the preview. */
@@ -144,7 +192,7 @@ const compare = Effect.fnUntraced(function* (
   const upgrade = checked.size > 0 ? yield* Upgrading.make : Upgrading.none
   const [rows, hints]: [Array<Preview.Row>, Array<string>] = [[], []]
   for (const source of sources) {
-    const { changed, missing, newer, same } = yield* planOf(checked, upgrade, source)
+    const { changed, missing, newer, same } = yield* Plan.ofAll(checked, upgrade, source)
     const none = new Set<string>()
     const [replace, remove] = [onConflict === "keep" ? none : changed, drop ? newer : none]
     rows.push({
@@ -160,14 +208,8 @@ const compare = Effect.fnUntraced(function* (
       ...Preview.hint(source.name, remove, "delete, since the backup lacks them")
     )
   }
-  if (drop) hints.push("--drop empties each collection first, and keeps its indexes and limits")
   return { hints, rows }
 })
-
-const planOf = (checked: Checked, upgrade: Upgrading.Upgrade, source: Plan.Source) => {
-  const plan = Plan.emptyPlan({ ...source, documents: upgrade(source.name, source.documents) })
-  return Effect.as(Plan.compare({ checked, upgrade, filter: {}, matches: () => true }, plan), plan)
-}
 
 export const prepare = (
   checked: Checked,
@@ -201,7 +243,7 @@ const refuseAccess = Effect.fnUntraced(function* (checked: Checked, all: Sources
   const upgrade = yield* Upgrading.make
   // A copy under another name grants nothing.
   for (const source of granting.filter(({ name }) => checked.size === 0 || checked.has(name))) {
-    const plan = yield* planOf(checked, upgrade, source)
+    const plan = yield* Plan.ofAll(checked, upgrade, source)
     const count = plan.missing.size + (keeps ? 0 : plan.changed.size)
     if (count > 0)
       return yield* failCommand(

@@ -89,7 +89,7 @@ export class EditDocuments extends Service.make("distri/EditDocuments", {
     modified: Schema.Natural,
     absent: Schema.Array(Absent),
     clashes: Schema.Array(Clash),
-    /** The collections that the handlers of triggers have written in a dry run, if any. */
+    /** The collections that the handlers of triggers have written in a dry run. Only the CLI of 0.6.0 reads it. */
     triggered: Schema.optionalKey(Schema.Array(Schema.String)),
     /** Where the writes of a dry run are kept for its next batch, if triggers may depend on them. */
     draft: Schema.optionalKey(Schema.Struct({ node: Schema.String, id: Schema.String }))

@@ -8,6 +8,7 @@ import * as Service from "../rpc/Service.ts"
 import { requireCloudKey } from "./AccessServices.ts"
 import { bulkEditServices, ClassifyRows } from "./BulkEditServices.ts"
 import { editServices } from "./EditServices.ts"
+import { restoreServices } from "./RestoreServices.ts"
 import { ActionRefused } from "./workflows/WorkflowServices.ts"
 
 /** @category models */
@@ -121,5 +122,6 @@ export const upkeepServices = [
 export class DataServices extends RpcGroup.make(
   ...upkeepServices,
   ...editServices,
-  ...bulkEditServices
+  ...bulkEditServices,
+  ...restoreServices
 ) {}

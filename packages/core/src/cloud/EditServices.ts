@@ -7,6 +7,7 @@ import { AddDocument, DeleteDocument, UpdateDocument } from "@distri/store/comma
 import { Written } from "@distri/store/command/Result"
 import * as Changes from "@distri/store/update/Changes"
 import { WriteError } from "../database/protocol/DatabaseError.ts"
+import { Description } from "../database/protocol/Documents.ts"
 import * as Service from "../rpc/Service.ts"
 import { requireCloudKey } from "./AccessServices.ts"
 import { DescribeDocuments } from "./StoredTypes.ts"
@@ -38,7 +39,14 @@ export type ValueShape = typeof ValueShape.Type
 
 /** @category models */
 export const ProgramShapes = Schema.Struct({
-  collections: Schema.Array(Schema.Struct({ name: Schema.String, document: ValueShape })),
+  collections: Schema.Array(
+    Schema.Struct({
+      name: Schema.String,
+      document: ValueShape,
+      /** Absent from a node of 0.6.0. */
+      definition: Schema.optionalKey(Description)
+    })
+  ),
   /** Without those that take bytes or a stream. */
   services: Schema.Array(
     Schema.Struct({

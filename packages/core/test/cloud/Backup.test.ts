@@ -159,7 +159,7 @@ simulated.each([
   [{}, undefined, { a: 5, c: 6 }],
   [{ onConflict: "keep" }, [1, 0, 1], { a: 5, b: 2, c: 6 }],
   [{ onConflict: "replace" }, [1, 1, 0], { a: 1, b: 2, c: 6 }],
-  [{ drop: true }, [2, 0, 0], { a: 1, b: 2 }]
+  [{ drop: true }, [1, 1, 0], { a: 1, b: 2 }]
 ] as const)("[BK5] restores into a running cloud: %j", ([options, counts, after]) =>
   Effect.gen(function* () {
     const { backup, client } = yield* original

@@ -68,13 +68,6 @@ const deleteOrphans = Effect.fnUntraced(function* (
     yield* documents.execute({ _tag: "Batch", operations: [deletion], reads })
     // A batch takes only one deletion by filter. After a crash here, a job runs, as if it had started a moment earlier.
     if (page.some(({ lastAt }) => lastAt)) yield* documents.execute(withdrawalOf(page))
-    if (isDropped)
-      database.host!.warn(
-        "dropped owners",
-        ownerCollection,
-        () =>
-          `schedules are being deleted, because their owners' collection ${ownerCollection} was dropped; if you import it again, create them again too`
-      )
     orphans.push(..._id.$in)
     hasMore = next !== undefined
   }

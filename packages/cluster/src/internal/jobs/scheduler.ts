@@ -35,7 +35,10 @@ const retryMs = 1000
 /** More than one, so that no schedule can hold up the others by winning every race. */
 const pageSizeMin = 8
 
-const reportFull = logFull("schedules", "schedules wait, and add no jobs")
+const reportFull = logFull(
+  "schedules",
+  'schedules with catchUp: "all" wait, and the others do not overlap'
+)
 
 /** A schedule stays due until its job is stored, so a failure only delays it. */
 const report = ({ host }: Database["Service"], error: Error) => {
@@ -52,10 +55,12 @@ const readDue = (
   { documents }: Database["Service"],
   limit: number,
   untilMs?: number,
-  order: 1 | -1 = 1
+  order: 1 | -1 = 1,
+  isFull = false
 ) => {
   const filter = {
     isPaused: false,
+    ...(isFull && { catchUp: "once" }),
     ...(untilMs !== undefined && { at: { $lte: dateOf(untilMs) } })
   }
   const reading = documents.read(
@@ -101,7 +106,9 @@ export const start = Effect.fnUntraced(function* (
     const [first] = exists(database, collection) ? yield* readDue(database, 1) : []
     const dueMs = (sleepsUntilMs = first?.at.getTime() ?? Infinity)
     if (first === undefined || dueMs > clock.now()) return Math.max(1, dueMs - clock.now())
-    if (database.usage?.().isFull === true) return yield* Effect.as(reportFull, retryMs)
+    // A job may be what frees room. So a schedule gets one at a time, unless it must skip no occurrence (WF128).
+    const isFull = database.usage?.().isFull === true
+    if (isFull) yield* reportFull
     if (pageSize === 0 && database.host!.isFollower?.() !== false) {
       if (watched.id !== first._id || watched.dueMs !== dueMs) {
         const untilMs = clock.monotonicMs() + standbyMs * (1 + (yield* Random.next))
@@ -112,9 +119,11 @@ export const start = Effect.fnUntraced(function* (
     // A replica that is behind would take a job for open that has ended.
     yield* database.barrier
     const nowMs = clock.now()
-    const page = yield* readDue(database, Math.max(pageSizeMin, pageSize), nowMs, order)
+    const page = yield* readDue(database, Math.max(pageSizeMin, pageSize), nowMs, order, isFull)
+    if (isFull && page.length === 0) return retryMs
     order = order === 1 && page.length >= pageSizeMin ? -1 : 1
-    const due = yield* owners.withoutOrphans(page)
+    const owned = yield* owners.withoutOrphans(page)
+    const due = isFull ? owned.map((each) => ({ ...each, overlap: "skip" as const })) : owned
     const wins = (yield* fire(parts, due, nowMs)).filter((isWon) => isWon).length
     pageSize = 2 * wins < due.length ? 0 : Math.min(8 * pageSize + pageSizeMin, idsPerFilterMax)
     return 0

@@ -16,6 +16,7 @@ import type { CloudNodeOptions } from "../CloudNode.ts"
 import { ListMigrations } from "../DataServices.ts"
 import { bulkEditServices } from "../BulkEditServices.ts"
 import { editServices } from "../EditServices.ts"
+import { restoreServices } from "../RestoreServices.ts"
 import { GateService } from "../GateService.ts"
 import type { NodePart } from "../NodePart.ts"
 
@@ -52,7 +53,7 @@ export const defersAccess = ({ database, voter }: Options): boolean =>
 /** The services that the node's reports omit, so that placement chooses other nodes for them. */
 export const unreportedServices = (options: Options): ReadonlySet<string> => {
   if (options.voter !== false) return new Set()
-  const edits = [...editServices, ...bulkEditServices].map(({ _tag }) => _tag)
+  const edits = [...editServices, ...bulkEditServices, ...restoreServices].map(({ _tag }) => _tag)
   if (collectionsOf(options).length > 0) return new Set(edits)
   const ofDatabase = defersAccess(options) ? [...DatabaseServices.requests.keys()] : []
   return new Set([...edits, GateService._tag, ...ofDatabase.filter((name) => !showsRelease(name))])

@@ -221,7 +221,8 @@ const commit = Effect.fnUntraced(function* <E>(
   return { written: 0, matched: 0 }
 })
 
-const newSwapKey = () =>
+/** @internal */
+export const newSwapKey = () =>
   Effect.map(
     Effect.all([Clock.currentTimeMillis, Random.nextInt]),
     (parts) => swapKeyPrefix + parts.join("/")

@@ -5,13 +5,15 @@
  * A backup is a snapshot of the database, in the format that nodes send each other. The service `TakeBackup`
  * and `Database.backup` produce one. The option `restore` of `CloudNode` bootstraps a new cloud from one.
  */
+import * as Arr from "effect/Array"
+import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import { applyBatch } from "@distri/store/apply/apply"
 import type { CreateCollection } from "@distri/store/command/Command"
 import * as CommandCodec from "@distri/store/command/CommandCodec"
-import { forgetMax } from "@distri/store/command/Limits"
+import { batchMax, forgetMax, pageMax } from "@distri/store/command/Limits"
 import {
   CollectionExists,
   CollectionNotFound,
@@ -22,19 +24,22 @@ import {
 import * as Snapshot from "@distri/store/snapshot/Snapshot"
 import * as Base from "@distri/store/state/Base"
 import { definitionOf } from "@distri/store/state/Builds"
+import * as Collections from "@distri/store/state/Collections"
 import { digest } from "@distri/store/state/Digest"
 import { keysOf } from "@distri/store/state/IndexKeys"
 import { empty, type State } from "@distri/store/state/State"
 import * as Tree from "@distri/store/tree/Tree"
 import { equals } from "@distri/store/value/Compare"
-import type { LogIndex, LogTime } from "@distri/store/value/LogIndex"
+import { type LogIndex, type LogTime, start } from "@distri/store/value/LogIndex"
+import { normalize } from "@distri/store/value/Normal"
 import type { Document } from "@distri/store/value/Value"
+import * as Work from "@distri/store/Work"
 import { toLogEntry } from "../../log/raft/internal/committedEntries.ts"
 import { Disk } from "../../log/storage/Disk.ts"
 import { inspectFolder } from "../../log/storage/Recovery.ts"
 import * as Options from "../../Options.ts"
 import * as Sha256 from "../../sha256.ts"
-import { bulkLoad, type LoadOptions, loadOptions } from "../caller/BulkLoad.ts"
+import { bulkLoad, type LoadOptions, loadOptions, newSwapKey } from "../caller/BulkLoad.ts"
 import type { ReadError, WriteError } from "../protocol/DatabaseError.ts"
 import type { Documents } from "../protocol/Documents.ts"
 import { FileRecords, referencesIn } from "./internal/fileRecords.ts"
@@ -247,7 +252,7 @@ export const openFolder = Effect.fnUntraced(function* (directory: string) {
 
 /** @category models @since 0.1.0 */
 export interface RestoreOptions extends LoadOptions {
-  /** Empties each collection first, so that it ends up with only the documents of the backup. Default false. */
+  /** Deletes the documents that the backup lacks, without cascades, and replaces the others. Default false. */
   readonly drop?: boolean | undefined
 }
 
@@ -274,20 +279,59 @@ export const restore = Effect.fnUntraced(function* <E, E2 = never>(
 ) {
   checkRestoreOptions(options)
   const { drop = false, ...loading } = options
-  const onConflict = loading.onConflict ?? "fail"
-  if (onConflict === "fail" && !drop) yield* requireEmpty(target, collections)
-  if (drop) for (const each of collections) yield* requireFit(target, each)
-  yield* checkFiles(target, collections, onConflict === "keep" && !drop)
+  const onConflict = drop ? "replace" : (loading.onConflict ?? "fail")
+  if (onConflict === "fail") yield* requireEmpty(target, collections)
+  if (drop)
+    for (const each of collections) yield* checkFit(each, yield* describe(target, each.name))
+  yield* checkFiles(target, collections, onConflict === "keep")
   // The bound of a later collection could cascade into an earlier one.
   for (const { name } of collections.slice(1)) yield* suspendBound(target, name)
+  // First, because such a document may take the room or a unique key of the backup's.
+  if (drop) for (const each of collections) yield* deleteOthers(target, each)
   return yield* Effect.forEach(
     collections,
     Effect.fnUntraced(function* ({ definition, documents, name }) {
-      const created = yield* createCollection(target, name, definition, drop)
+      const created = yield* target
+        .execute({ _tag: "CreateCollection", collection: name, ...definition })
+        .pipe(
+          Effect.as(true),
+          Effect.catchIf(Schema.is(CollectionExists), () => Effect.succeed(false))
+        )
       yield* suspendBound(target, name)
-      return { collection: name, created, ...(yield* bulkLoad(target, name, documents, loading)) }
+      const counts = yield* bulkLoad(target, name, documents, { ...loading, onConflict })
+      return { collection: name, created, ...counts }
     })
   )
+})
+
+/** The stored definition, or undefined if the collection is missing. @internal */
+export const describe = <E>(target: Documents<E>, collection: string) =>
+  Effect.catchIf(target.describe(collection), Schema.is(CollectionNotFound), () => Effect.undefined)
+
+/**
+ * Not a drop of the collection: until its documents were back, their schedules and files would lack an owner (BK34).
+ * A document that refers to a deleted one may be replaced next, so these deletes have the key that never cascades.
+ */
+const deleteOthers = Effect.fnUntraced(function* <E, E2>(
+  target: Documents<E>,
+  { documents, name: collection }: Collection<E2>
+) {
+  if ((yield* describe(target, collection)) === undefined) return
+  const wanted = new Set(yield* Stream.runCollect(Stream.map(documents, ({ _id }) => _id)))
+  const [query, timeout] = [{ collection, projection: { include: ["_id"] } }, "1 minute"] as const
+  let cursor: string | undefined
+  do {
+    const { found, next } = yield* target.read(query, { cursor, limit: pageMax, timeout })
+    const others = found
+      .map(({ document }) => String(document["_id"]))
+      .filter((id) => !wanted.has(id))
+    for (const $in of Arr.chunksOf(others, batchMax))
+      yield* target.execute(
+        { _tag: "DeleteDocuments", collection, filter: { _id: { $in } } },
+        { timeout, idempotencyKey: yield* newSwapKey() }
+      )
+    cursor = next
+  } while (cursor !== undefined)
 })
 
 /** Stops the collection's bound, which would delete restored documents. Returns whether it had one (KP7). @category combinators */
@@ -347,16 +391,11 @@ const requireEmpty = Effect.fnUntraced(function* <E>(
     })
 })
 
-/** A dropped collection keeps its definition, which may be stricter than that of the backup. */
-const requireFit = Effect.fnUntraced(function* <E, E2>(
-  target: Documents<E>,
-  { definition, documents, name }: Collection<E2>
+/** Fails if the documents do not fit `stored`, which may be stricter than their definition in the backup (BK5). @internal */
+export const checkFit = Effect.fnUntraced(function* <E>(
+  { definition, documents, name }: Collection<E>,
+  stored: Definition | undefined
 ) {
-  const stored = yield* Effect.catchIf(
-    target.describe(name),
-    Schema.is(CollectionNotFound),
-    () => Effect.undefined
-  )
   const refuse = (problem: string, fix: string) =>
     new BackupError({ issue: `the backup of ${name} ${problem}, so nothing was restored; ${fix}` })
   const max = stored?.documentsMax ?? Infinity
@@ -365,6 +404,22 @@ const requireFit = Effect.fnUntraced(function* <E, E2>(
       `has more than the ${max} documents that it may hold`,
       "raise documentsMax"
     )
+  if (stored?.bytesMax !== undefined) {
+    const indexes = (stored.indexes ?? []).map((index) => ({ ...index, unique: !!index.unique }))
+    const sized = Collections.make({ uid: start, name, options: stored, indexes })
+    const nowMs = yield* Clock.currentTimeMillis
+    const sizes = Stream.map(documents, (document) => {
+      const each = Collections.toStored(sized, document, start, normalize)
+      if (each._tag !== "Stored" || each.stored.expiresMs <= nowMs) return 0
+      const delta = Work.finish(Collections.deltaOf(sized, undefined, each.stored))
+      return delta._tag === "Growth" ? delta.bytes : 0
+    })
+    if ((yield* Stream.runSum(sizes)) > stored.bytesMax)
+      return yield* refuse(
+        `has more than the ${stored.bytesMax} bytes that it may hold`,
+        "raise bytesMax"
+      )
+  }
   for (const index of stored?.indexes ?? []) {
     const isAlike = definition.indexes?.some((it) => it.unique && equals(it.keys, index.keys))
     if (!index.unique || isAlike) continue
@@ -418,27 +473,3 @@ const requireFiles = Effect.fnUntraced(function* <E>(
       Effect.catchIf(Schema.is(InvalidDocument), () => new BackupError({ issue }))
     )
 })
-
-/**
- * Returns false if the collection exists and stays. Dropping and creating are one atomic write, which keeps the stored
- * definition, because the running release relies on it (DB21).
- */
-const createCollection = <E>(
-  { describe, execute }: Documents<E>,
-  collection: string,
-  definition: Definition,
-  drop: boolean
-) => {
-  const creation = (of: Definition) => ({ _tag: "CreateCollection", collection, ...of }) as const
-  const recreate = (stored: Definition) =>
-    execute({
-      _tag: "Batch",
-      operations: [{ _tag: "DeleteCollection", collection }, creation(stored)]
-    })
-  return execute(creation(definition)).pipe(
-    Effect.as(true),
-    Effect.catchIf(Schema.is(CollectionExists), () =>
-      drop ? Effect.as(Effect.flatMap(describe(collection), recreate), true) : Effect.succeed(false)
-    )
-  )
-}

@@ -27,14 +27,16 @@ import {
   FindMatches,
   type Load
 } from "../../BulkEditServices.ts"
+import type { Mode } from "../../RestoreServices.ts"
 import type { DryRuns } from "./dryRuns.ts"
 import { addTogether, preloadFor, type Trace, writeEach } from "./loads.ts"
 import { asOperator, editMatches } from "./operatorWrites.ts"
+import * as Restores from "./restores.ts"
 import { describe } from "./storedTypes.ts"
 import { unpackAs } from "./unpack.ts"
 import { upgraded } from "./wholeDocuments.ts"
 
-export interface Node {
+interface Node {
   readonly host: FunctionHost
   readonly byName: ReadonlyMap<string, Collection.Any>
   readonly dryRuns: DryRuns
@@ -42,20 +44,20 @@ export interface Node {
   readonly queries: Effect.Effect<LocalQueries.Run>
 }
 
-export const layer = (node: Node) =>
-  Layer.mergeAll(
+export const layer = (node: Node) => {
+  const handle: Restores.Edit = ({ edit, follows }, mode) =>
+    Effect.flatMap(unpack(BulkEdit, edit), (decoded) => editDocuments(node, decoded, mode, follows))
+  return Layer.mergeAll(
     FindMatches.toLayer((request) => findMatches(node, request)),
-    EditDocuments.toLayer(({ edit, follows, isDryRun }) =>
-      Effect.flatMap(unpack(BulkEdit, edit), (decoded) =>
-        editDocuments(node, decoded, isDryRun, follows)
-      )
-    )
+    EditDocuments.toLayer((request) => handle(request, request.isDryRun ? "dry" : "real")),
+    Restores.layer(handle)
   )
+}
 
 const invalid = (issue: string) =>
   new EditRefused({ reason: new InvalidCommand({ path: "", issue }) })
 
-export const unpack = <S extends Schema.Codec<unknown, unknown>>(schema: S, bytes: Uint8Array) =>
+const unpack = <S extends Schema.Codec<unknown, unknown>>(schema: S, bytes: Uint8Array) =>
   Effect.mapError(unpackAs(schema, bytes), invalid)
 
 const definitionOf = ({ byName }: Node, collection: string) =>
@@ -100,8 +102,8 @@ const findMatches = Effect.fnUntraced(function* (
 const Counts = Schema.Struct({ matched: Schema.Natural, modified: Schema.Natural })
 const Outcome = Schema.fromJsonString(Schema.toCodecJson(Schema.Union([EditRefused, Counts])))
 
-export const editDocuments = (node: Node, edit: BulkEdit, isDryRun: boolean, follows?: string) =>
-  Effect.tapError(run(node, edit, isDryRun ? "dry" : "real", follows), ({ position, reason }) =>
+const editDocuments = (node: Node, edit: BulkEdit, mode: Mode, follows: string | undefined) =>
+  Effect.tapError(run(node, edit, mode, follows), ({ position, reason }) =>
     // What ends `addTogether` as a defect has no position.
     edit._tag === "Load" && position === undefined && reason._tag !== "InvalidCommand"
       ? run(node, edit, "locate", follows)
@@ -127,7 +129,7 @@ const mayFire = ({ triggers }: FunctionHost, edit: BulkEdit) =>
 const run = Effect.fnUntraced(function* (
   node: Node,
   edit: BulkEdit,
-  mode: "real" | "dry" | "locate",
+  mode: Mode | "locate",
   follows: string | undefined
 ) {
   const isDryRun = mode !== "real"
@@ -192,7 +194,7 @@ const run = Effect.fnUntraced(function* (
   const outcome = Schema.decodeSync(Outcome)(text)
   if (outcome instanceof EditRefused) return yield* outcome
   const seen = isDryRun && triggered.size > 0 ? { triggered: [...triggered] } : {}
-  const kept = batch && { draft: yield* batch.keep }
+  const kept = batch && mode === "dry" && { draft: yield* batch.keep }
   const absent = isDryRun ? trace.absent : []
   return { ...outcome, absent, clashes: trace.clashes, ...seen, ...kept }
 })

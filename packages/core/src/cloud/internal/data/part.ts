@@ -19,6 +19,7 @@ import { upkeepServices } from "../../DataServices.ts"
 import { bulkEditServices } from "../../BulkEditServices.ts"
 import { ListDeclarations } from "../../DeclarationServices.ts"
 import { editServices } from "../../EditServices.ts"
+import { restoreServices } from "../../RestoreServices.ts"
 import { type NodePart, provided } from "../../NodePart.ts"
 import { identify } from "../declarations/records.ts"
 import { commitWithTriggers } from "../triggers/cascades.ts"
@@ -42,7 +43,7 @@ export const partsFor = (
     Effect.sync(() => all.map((each) => identify(each).id))
   )
   const edits = partOf(
-    [...editServices, ...bulkEditServices, ListDeclarations],
+    [...editServices, ...bulkEditServices, ...restoreServices, ListDeclarations],
     Layer.merge(Edits.layer(all, node), declarations)
   )
   if (changing.length + references.edges.length === 0) return [edits]

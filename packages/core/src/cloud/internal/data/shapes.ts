@@ -2,6 +2,7 @@
 import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
 import type * as Collection from "../../../database/collection/Collection.ts"
+import { storedDefinition } from "../../../database/collection/internal/createCollection.ts"
 import { isStoredFile } from "../../../database/protocol/StoredFile.ts"
 import * as Parts from "../../../rpc/codec/Parts.ts"
 import { defaultBytesCodec } from "../../../rpc/internal/serviceOptions.ts"
@@ -13,10 +14,10 @@ export const describeProgram = (
   collections: Iterable<Collection.Any>,
   services: Iterable<Service.Any>
 ): ProgramShapes => ({
-  collections: Array.from(collections, ({ collection, document }) => ({
-    name: collection,
-    document: shapeOf(SchemaAST.toEncoded(document.ast))
-  })),
+  collections: Array.from(collections, (each) => {
+    const { collection: name, ...definition } = storedDefinition(each)
+    return { name, document: shapeOf(SchemaAST.toEncoded(each.document.ast)), definition }
+  }),
   services: Array.from(services).flatMap(describeService)
 })
 

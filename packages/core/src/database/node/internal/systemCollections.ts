@@ -20,6 +20,9 @@ export const triggersCollection = `${systemPrefix}triggers-v1`
 /** The releases that declare each collection (`cloud/internal/declarations/records.ts`). */
 export const declarationsCollection = `${systemPrefix}declarations-v1`
 
+/** The schedules of `@distri/cluster`, which a restore brings back with their owners. */
+export const schedulesCollection = `${systemPrefix}cluster-schedules`
+
 /** Lifts a collection's bound. Any writer may send it, as a restore must: it only stops deletes (KP7). */
 export const liftBound = (id: string) =>
   ({ _tag: "DeleteDocument", collection: boundsCollection, id }) as const
