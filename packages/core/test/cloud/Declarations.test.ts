@@ -3,7 +3,8 @@ import { date } from "@distri/store/value/Compare"
 import { assert } from "@effect/vitest"
 import { Cause, DateTime, Duration, Effect, Exit, Fiber, Schema } from "effect"
 import { startClient } from "../../../harness/cloud.ts"
-import { Backup, Collection, TakeBackup } from "../../src/index.ts"
+import { Backup, Collection, Database, db, TakeBackup } from "../../src/index.ts"
+import { rawOf } from "../../src/database/node/RawDatabase.ts"
 import { doc } from "../database/releases.ts"
 import { type Cloud, onDisk, test } from "../functions/mutations.ts"
 
@@ -169,6 +170,23 @@ test(
   { ...onDisk, collections: [notes()] }
 )
 
+const withLines = (fields: Schema.Struct.Fields) =>
+  notes({ document: doc({ lines: Schema.optionalKey(Schema.Array(Schema.Struct(fields))) }) })
+
+test(
+  "[DB86] so does such a default in a nested object",
+  function* (cloud) {
+    const { add, start } = toolsFor(cloud)
+    yield* add({ _id: "old", code: "a", lines: [{ item: "tea" }] })
+    const made = Schema.Date.pipe(Schema.withDecodingDefaultKey(DateTime.nowAsDate))
+    assert.include(
+      yield* start(withLines({ item: Schema.String, made })),
+      `without "lines.0.made", such as "old"`
+    )
+  },
+  { ...onDisk, collections: [withLines({ item: Schema.String })] }
+)
+
 test(
   "[DB86] duplicates that only an upgrade shows stop the release",
   function* (cloud) {
@@ -264,4 +282,23 @@ test(
     assert.include(yield* start(atMost(2, { expected: "short" })), "do not match its schema")
   },
   { ...onDisk, collections: [notes()] }
+)
+
+test(
+  "[CL32] the leader's own mutations wait for the check too",
+  function* (cloud) {
+    const { count } = toolsFor(cloud)
+    let release: (() => void) | undefined
+    yield* cloud.run(function* () {
+      release ??= rawOf(yield* Database).host!.throttle!.hold([collection])
+    })
+    const adding = cloud.run(function* () {
+      yield* db(notes()).add({ code: "a" } as never)
+    })
+    const fiber = yield* Effect.forkChild(adding)
+    assert.equal(yield* Effect.delay(count, "1 second"), 0)
+    release!()
+    assert.equal(yield* Effect.andThen(Fiber.join(fiber), count), 1)
+  },
+  { collections: [notes()] }
 )

@@ -63,7 +63,7 @@ type Cloud = Effect.Success<ReturnType<typeof start>>
 
 const uses: Record<string, (cloud: Cloud) => Effect.Effect<unknown, unknown>> = {
   "a query": ({ client }) => Effect.flip(client.call(Read, undefined)),
-  "a mutation": ({ client }) => client.call(Write, undefined),
+  "a mutation": ({ client }) => Effect.flip(client.call(Write, undefined)),
   "a handler's client": ({ client }) => client.call(Plain, undefined),
   Database: ({ database }) => Collection.over(database.documents, Items).get("a"),
   "a node's transaction": ({ database }) =>
@@ -97,7 +97,7 @@ simulated("[DB88] db refuses an unlisted collection that lacks a restriction", (
     yield* alter({ indexes })
     assert.isFalse(yield* reads!)
     yield* alter({ expires: "until" })
-    assert.isTrue(yield* reads!)
+    assert.deepStrictEqual([yield* reads!, yield* writes!], [true, false])
     yield* alter({ indexes, expires: "until" })
     assert.deepStrictEqual([yield* reads!, yield* writes!], [true, true])
   }).pipe(Effect.provide(Base))

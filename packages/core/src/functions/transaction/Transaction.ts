@@ -34,6 +34,7 @@ import { storedDefinition } from "../../database/collection/internal/createColle
 import { checkTarget } from "../../database/collection/internal/impossibleId.ts"
 import { suppliedBy } from "../../database/collection/internal/upgrades/supplied.ts"
 import type { FunctionHost } from "../../database/node/FunctionHost.ts"
+import { findLacking } from "../../database/node/internal/missingIndexes.ts"
 import { isSystemCollection } from "../../database/node/internal/systemCollections.ts"
 import type { Slot } from "../../database/node/internal/speculation.ts"
 import { Redirect } from "../../rpc/RequestContext.ts"
@@ -373,6 +374,8 @@ export class Transaction {
   open(definition: Any): Effect.Effect<never> | undefined {
     this.host.onUse(definition)
     if (!this.host.references.knows(definition)) return this.abort(unlisted(definition))
+    const lacking = findLacking(this.host, definition, /* mayWrite */ true)
+    if (lacking !== undefined) return this.abort(lacking)
     if (getCollection(this.draft, definition.collection) !== undefined) return undefined
     const creation = { _tag: "CreateCollection", ...storedDefinition(definition) } as const
     const draft = copyOf(this.draft)

@@ -13,8 +13,9 @@ import { equals } from "@distri/store/value/Compare"
 import type { Document } from "@distri/store/value/Value"
 import type { Any } from "../../../database/collection/Collection.ts"
 import * as DocumentCodec from "../../../database/collection/internal/documentCodec.ts"
+import { gapsOf, hasInside } from "../../../database/collection/internal/defaults/schemaDefaults.ts"
 import { currentForm } from "../../../database/collection/internal/upgrades/currentForm.ts"
-import { findUnstableDefaults } from "../../../database/collection/internal/upgrades/determinism.ts"
+import { hasUnstableDefault } from "../../../database/collection/internal/upgrades/determinism.ts"
 import {
   suppliedBy,
   uniqueOnSupplied
@@ -130,10 +131,12 @@ interface Sought {
   readonly total: number
 }
 
+const hasUnstableInside = hasInside(hasUnstableDefault)
+
 const scan = Effect.fnUntraced(function* (host: Host, definition: Any, sought: Sought) {
   const { collection } = definition
   const { decode, upgrade } = DocumentCodec.make(definition)
-  const unstable = findUnstableDefaults(definition)
+  const { ast } = definition.document
   let lacking: { field: string; id: string } | undefined
   const invalid = { count: 0, id: "", issue: "" }
   const seen = sought.unique.map(() => new Set<string>())
@@ -146,10 +149,10 @@ const scan = Effect.fnUntraced(function* (host: Host, definition: Any, sought: S
       const error = Object(Cause.squash(decoded.cause))
       Object.assign(invalid, { id, issue: error.issue ?? `the schema throws ${String(error)}` })
     }
-    if (unstable.length > 0 && Exit.isSuccess(decoded)) {
+    if (hasUnstableInside(ast) && Exit.isSuccess(decoded)) {
       const upgraded = yield* Effect.orDie(upgrade(found))
-      const field = unstable.find((name) => upgraded[name] === undefined)
-      if (field !== undefined) lacking ??= { field, id }
+      const gap = gapsOf(ast, upgraded, false).find(([, field]) => hasUnstableDefault(field))
+      if (gap !== undefined) lacking ??= { field: gap[0].join("."), id }
     }
     if (sought.expires === undefined && seen.length === 0) return
     const document = (
