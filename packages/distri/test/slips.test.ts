@@ -147,6 +147,23 @@ it.live("[FN48] TestCloud fails such a call too", () =>
   })
 )
 
+it.live("[FN48] a plain service fails too, unless it runs each write", () =>
+  Effect.gen(function* () {
+    class Send extends Service.make("Send", { payload: Schema.Boolean }) {}
+    const handler = Send.toLayer(
+      Effect.fnUntraced(function* (isRight) {
+        if (!isRight) mail("a")
+        const offers = [mail("b"), mail("c")]
+        yield* Effect.when(Effect.all(offers), Effect.succeed(false))
+      })
+    )
+    const outcomes = yield* Client.use(({ call }) =>
+      Effect.forEach([true, false], (isRight) => Effect.isSuccess(call(Send, isRight)))
+    ).pipe(Effect.provide(Layer.provide(TestCloud.layer([Send], handler), makeLog().layer)))
+    assert.deepEqual(outcomes, [true, false])
+  })
+)
+
 it("[FN48] a place has no query, and no escape", () => {
   const stack = "Error\n    at save (file:///my%20shop/a.ts?v=3:12:5)\n    at /shop (old)/b.ts:1:2"
   assert.deepStrictEqual(callSitesOf({ stack } as Error).map(placeOf), [

@@ -1,6 +1,6 @@
 /**
- * Fails the handler that has forgotten the `yield*` of a write (FN48). A write outside the handlers that `Witness`
- * shows is only logged. Each write takes a stack trace, which is read only if the write has not run.
+ * Fails the handler that has forgotten the `yield*` of a write (FN48). A write outside any handler
+ * is only logged. Each write takes a stack trace, which is read only if the write has not run.
  *
  * The source at the call says whether the effect is dropped (`pure/fateOfCall.ts`). So neither the outcome of the
  * handler counts, nor the branch that it takes.
@@ -8,10 +8,12 @@
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
+import { memoize } from "effect/Function"
 import * as Layer from "effect/Layer"
 import * as Result from "effect/Result"
 import { type CallSite, callSitesOf, pathOf, placeOf } from "../callSites.ts"
-import { CurrentRequest } from "../rpc/RequestContext.ts"
+import { finalChecks } from "../rpc/internal/invoke.ts"
+import { type Admitted, CurrentRequest } from "../rpc/RequestContext.ts"
 import { outsideFibers, Witness, type WriteWitness } from "./internal/witness.ts"
 import { type Fate, fateOfCall } from "./pure/fateOfCall.ts"
 
@@ -27,12 +29,20 @@ export const layer = (read: (path: string) => string): Layer.Layer<never> =>
         Effect.forEach(describeDrops(unrun, fateAt, "the program"), ([line, text]) =>
           logged.has(line) ? Effect.void : (logged.add(line), Effect.logError(text))
         )
+      /** For a plain service. */
+      const unrunOf = memoize((admitted: Admitted) => {
+        const unrun = new Set<Write>()
+        finalChecks.set(admitted, () => errorOf(unrun, fateAt, "the program"))
+        return unrun
+      })
       const write: WriteWitness = (name, effect, trace) => {
         const fiber = Fiber.getCurrent()
         const ofHandler = fiber?.getRef(Unrun)
-        const own = { name, trace, service: fiber?.getRef(CurrentRequest).service }
-        const unrun = (ofHandler ?? new Set<Write>()).add(own)
-        if (!ofHandler) fork(Effect.andThen(Effect.yieldNow, () => logIfDropped(unrun)))
+        const { admitted, service } = fiber?.getRef(CurrentRequest) ?? {}
+        const own = { name, trace, service }
+        const unrun = (ofHandler ?? (admitted && unrunOf(admitted)) ?? new Set<Write>()).add(own)
+        const log = () => logIfDropped(new Set(unrun.has(own) ? [own] : []))
+        if (!ofHandler) fork(Effect.andThen(Effect.yieldNow, log))
         return Effect.suspend(() => (unrun.delete(own), effect))
       }
       yield* Effect.acquireRelease(
@@ -46,10 +56,8 @@ export const layer = (read: (path: string) => string): Layer.Layer<never> =>
           const unrun = new Set<Write>()
           const run = Effect.suspend(() => call(...args))
           return Effect.flatMap(Effect.provideService(run, Unrun, unrun), (result) => {
-            const texts = unrun.size === 0 ? [] : [...describeDrops(unrun, fateAt, name).values()]
-            return texts.length === 0
-              ? Effect.succeed(result)
-              : Effect.die(new TypeError(texts.join("\n")))
+            const error = errorOf(unrun, fateAt, name)
+            return error ? Effect.die(error) : Effect.succeed(result)
           })
         }
       }
@@ -68,6 +76,11 @@ const Unrun = Context.Reference<Set<Write> | undefined>("@distri/core/functions/
 })
 
 type FateAt = (site: CallSite) => Fate
+
+const errorOf = (unrun: ReadonlySet<Write>, fateAt: FateAt, handler: string) => {
+  const texts = unrun.size === 0 ? [] : [...describeDrops(unrun, fateAt, handler).values()]
+  return texts.length === 0 ? undefined : new TypeError(texts.join("\n"))
+}
 
 /** Returns one message for each line of the source. */
 const describeDrops = (unrun: ReadonlySet<Write>, fateAt: FateAt, handler: string) => {

@@ -123,7 +123,8 @@ test(
     const indexes = [{ name: "own", keys: ["code"], unique: false }]
     yield* alter({ indexes })
     for (const _id of ["a", "b"]) yield* add({ _id, code: "a" })
-    for (const _ of [1, 2]) assert.include(yield* start(notes(unique)), "has duplicates")
+    for (const _ of [1, 2])
+      assert.match(yield* start(notes(unique)), /has duplicates.*filter {"code":"a"}/s)
     assert.equal(yield* start(notes()), "ready")
     assert.deepEqual(yield* stored, { indexes })
   },

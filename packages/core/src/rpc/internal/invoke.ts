@@ -3,11 +3,14 @@ import * as Effect from "effect/Effect"
 import * as Rpc from "effect/rpc/Rpc"
 import * as Stream from "effect/Stream"
 import * as Parts from "../codec/Parts.ts"
-import { CurrentRequest, type Request } from "../RequestContext.ts"
+import { type Admitted, CurrentRequest, type Request } from "../RequestContext.ts"
 import type * as Service from "../Service.ts"
 import { handlerOptions } from "./intercept.ts"
 
 type Handler = Effect.Effect<unknown, unknown>
+
+/** By request: returns the mistake for which a handler that has succeeded fails all the same (FN48). */
+export const finalChecks = new WeakMap<Admitted, () => Error | undefined>()
 
 /** Returns a function that calls the handler. A returned stream becomes the effect's success value. */
 export const makeInvoke = (service: Service.Any, registration: Rpc.Handler<string>) => {
@@ -33,7 +36,12 @@ export const makeInvoke = (service: Service.Any, registration: Rpc.Handler<strin
     try {
       const returned: unknown = registration.handler(payload, handlerOptions(service, request))
       const isObject = typeof returned === "object" && returned !== null
-      return isObject && Rpc.isWrapper(returned) ? unwrap(returned, request) : toEffect(returned)
+      const handler =
+        isObject && Rpc.isWrapper(returned) ? unwrap(returned, request) : toEffect(returned)
+      return Effect.flatMapEager(handler, (result) => {
+        const mistake = request.admitted && finalChecks.get(request.admitted)?.()
+        return mistake ? Effect.die(mistake) : Effect.succeed(result)
+      })
     } catch (defect) {
       return Effect.die(defect)
     }

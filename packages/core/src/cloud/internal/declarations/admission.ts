@@ -3,6 +3,7 @@ import * as Cause from "effect/Cause"
 import * as Data from "effect/Data"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
+import * as Option from "effect/Option"
 import { parsePath } from "@distri/store/filter/Path"
 import type { Query } from "@distri/store/query/Query"
 import * as Base from "@distri/store/state/Base"
@@ -21,7 +22,7 @@ import {
   uniqueOnSupplied
 } from "../../../database/collection/internal/upgrades/supplied.ts"
 import { pathOf, storedIn, wantedBy } from "../../../database/node/internal/transitions.ts"
-import { type Index, target } from "../../../database/node/pure/Declarations.ts"
+import { type Index, interimName, target } from "../../../database/node/pure/Declarations.ts"
 import type { Found } from "../../../database/protocol/Documents.ts"
 import type { Host } from "../../../functions/Host.ts"
 import { CurrentStart } from "../../../StartProgress.ts"
@@ -43,12 +44,29 @@ export class Refused extends Data.TaggedError("Refused")<{
 
 const onPrevious = "while the previous release runs"
 
-export const duplicates = (collection: string, index: string, id: string) =>
-  new Refused({
+export const duplicates = Effect.fnUntraced(function* (
+  { current, documents }: Host,
+  definition: Any,
+  { id, index }: { readonly id: string; readonly index: string }
+) {
+  const { collection } = definition
+  const indexes = [...definition.indexes, ...(storedIn(current(), definition)?.indexes ?? [])]
+  const keys = indexes.find(({ name }) => [name, interimName(name)].includes(index))?.keys ?? []
+  const found = Option.getOrUndefined(
+    yield* Effect.orElseSucceed(documents.get(collection, id), Option.none)
+  )
+  const values = keys.map(pathOf).map((path) => [path, found && valueAt(found.document, path)])
+  const filter = Object.fromEntries(values)
+  return yield* new Refused({
     collection,
     problem: `has duplicates in the new unique index "${index}", such as "${id}"`,
-    fix: `Change or delete them ${onPrevious}, and deploy again. If no release runs, first start this one without that index`
+    fix: `Change or delete them ${onPrevious}, and deploy again. If no release runs, first start this one without that index`,
+    detail: `"distri db find ${collection}" lists these with the filter ${JSON.stringify(filter)}`
   })
+})
+
+const valueAt = (document: object, path: string): unknown =>
+  path.split(".").reduce<unknown>((value, name) => Object(value)[name], document)
 
 const isNewUniqueIn = (indexes: ReadonlyArray<Index>) => (index: Index) =>
   index.unique && !indexes.some(({ keys, unique }) => unique && equals(keys, index.keys))
@@ -116,7 +134,7 @@ export const check = Effect.fnUntraced(function* (
       problem: `has documents without "${lacking.field}", such as "${lacking.id}". Its decoding default is random or reads the clock, so each read would show another value`,
       fix: `Make that default a constant, and compute the value of a new document with Schema.withConstructorDefault. Or, if the previous release has this default, run "distri migrate" ${onPrevious}`
     })
-  if (duplicate !== undefined) return yield* duplicates(collection, duplicate.index, duplicate.id)
+  if (duplicate !== undefined) return yield* duplicates(host, definition, duplicate)
   if (dated > 0)
     return yield* new Refused({
       collection,

@@ -173,12 +173,12 @@ const unrecorded = ({ own, stored }: ReturnType<typeof wantedBy>): Array<Records
 export const admit = Effect.fnUntraced(function* (node: Node, definitions: ReadonlyArray<Any>) {
   const { host } = node
   const forAll = <E extends Error, R>(phase: (definition: Any) => Effect.Effect<unknown, E, R>) =>
-    Effect.forEach(definitions, (each) => Effect.mapError(phase(each), refusalOf(each)), {
+    Effect.forEach(definitions, (each) => Effect.catch(phase(each), refuse(host, each)), {
       concurrency: "unbounded",
       discard: true
     })
   yield* forAll((each) => check(host, each, node.confirmed))
-  yield* Effect.mapError(throughOutages(Records.createRecords(host)), refusalOf(definitions[0]!))
+  yield* Effect.catch(throughOutages(Records.createRecords(host)), refuse(host, definitions[0]!))
   yield* forAll(
     Effect.fnUntraced(function* (each) {
       yield* create(host, each)
@@ -193,15 +193,15 @@ export const admit = Effect.fnUntraced(function* (node: Node, definitions: Reado
   yield* Effect.orDie(throughOutages(host.latest))
 })
 
-const refusalOf =
-  ({ collection }: Any) =>
-  (error: Error): Refused => {
+const refuse =
+  (host: Host, definition: Any) =>
+  (error: Error): Effect.Effect<never, Refused> => {
     const { _tag, id, index } = Object(error)
     if (error instanceof Refused) return error
     return _tag === "DuplicateKey"
-      ? duplicates(collection, index, id)
+      ? duplicates(host, definition, { id, index })
       : new Refused({
-          collection,
+          collection: definition.collection,
           problem: "cannot get its declared indexes, expiry and limits",
           fix: "Change the declaration or the documents, and deploy again",
           detail: error.message
