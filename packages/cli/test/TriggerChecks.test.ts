@@ -2,8 +2,10 @@
 // @module-tag long
 import { assert, it } from "@effect/vitest"
 import { Collection, db } from "@distri/core"
+import { PostgresEngine } from "@distri/postgres"
 import { Effect, Schema } from "effect"
 import { program } from "../../harness/orders.ts"
+import { withSharedServer } from "../../harness/postgres/sharedServer.ts"
 import { startNode } from "./inProcess.ts"
 
 it.live("[TG17] an edit that does not match the schema fails before any trigger runs", () =>
@@ -42,15 +44,27 @@ const chainOf = (length: number, note = "") => ({
   ).join("\n")
 })
 
+const importChains = Effect.fnUntraced(function* (options: Parameters<typeof startNode>[0]) {
+  const all = { collections: [Folders], ...options }
+  const { address, error, json, succeed, text } = yield* startNode(all, depth)
+  // A batch that went to another node would not find the earlier ones.
+  for (const name of ["beta", "gamma"]) yield* startNode({ ...all, name, seeds: [address] }, depth)
+  assert.match(yield* error("db import folders -", chainOf(251)), /"f250".*too deep/)
+  assert.equal(yield* text("db find folders --count"), "0")
+  yield* succeed("db import folders -", chainOf(250))
+  assert.equal((yield* json("db get folders f249"))[0].depth, 249)
+}, Effect.scoped)
+
 it.live("[TG18] the triggers of a dry run see its earlier batches, with what triggers wrote", () =>
-  Effect.gen(function* () {
-    const { error, json, succeed, text } = yield* startNode({ collections: [Folders] }, depth)
-    assert.match(yield* error("db import folders -", chainOf(251)), /"f250".*too deep/)
-    assert.equal(yield* text("db find folders --count"), "0")
-    yield* succeed("db import folders -", chainOf(250))
-    assert.equal((yield* json("db get folders f249"))[0].depth, 249)
-  }).pipe(Effect.scoped)
+  importChains({})
 )
+
+withSharedServer()("[TG18] they see them on PostgreSQL too", function* ({ url }) {
+  yield* importChains({
+    engine: PostgresEngine.layer({ url, schema: "dry_runs" }),
+    log: undefined as never
+  })
+})
 
 it.live("[TG18] a dry run that is too large to keep refuses no valid file", () =>
   Effect.gen(function* () {

@@ -53,8 +53,8 @@ export const beginDryRun = ({ call, nodes }: Client["Service"]) => {
     const node = views?.get(draft!.node as NodeId)?.info.address ?? ""
     const anywhere = call(EditDocuments, request, options)
     const reply = yield* Address.is(node)
-      ? Effect.catch(call(EditDocuments, request, { ...options, node }), (error) =>
-          error instanceof EditRefused ? Effect.fail(error) : anywhere
+      ? call(EditDocuments, request, { ...options, node }).pipe(
+          Effect.catch((error) => (error instanceof EditRefused ? Effect.fail(error) : anywhere))
         )
       : anywhere
     draft = reply.draft ?? draft

@@ -204,7 +204,7 @@ export class Transaction {
   correct(definition: Any, id: string): Effect.Effect<unknown> {
     const operation = { _tag: "DeleteDocument", collection: definition.collection, id } as const
     const correcting = Effect.suspend(() => Corrections.upgrade(this, { definition, operation }))
-    return Effect.catch(this.#withLock(correcting), this.abort)
+    return this.#withLock(correcting).pipe(Effect.catch(this.abort))
   }
 
   *#authorizeAndStore(definition: Any, given: DbOperation): Effect.fn.Return<Returned, DbError> {

@@ -36,7 +36,7 @@ export const make = Effect.fnUntraced(function* (host: FunctionHost, node: strin
         const { random } = outer.options
         const earlier = kept?.id === follows ? kept : undefined
         batch.isIncomplete ||= earlier?.id !== follows
-        const latest = Effect.catch(host.latest, (error) => outer.abandon(error))
+        const latest = host.latest.pipe(Effect.catch((error) => outer.abandon(error)))
         const draft = earlier?.draft ?? dryRun(yield* latest, outer.draft.nowMs)
         const tx = new Transaction(outer.run, draft, { random })
         const running = tx.provide(block as Effect.Effect<A, E>, yield* Effect.context<R>())
