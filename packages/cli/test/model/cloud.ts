@@ -46,7 +46,17 @@ interface Task {
   result?: unknown
 }
 
-const makeProgram = (history: History, index: number, tasks: Array<Task>) => {
+export type Settings = Pick<History, "seed" | "nodes" | "turnMs" | "cascadedMax" | "migrateAfter">
+
+interface Parts {
+  readonly collections: ReadonlyArray<unknown>
+  readonly handlers: ReadonlyArray<unknown>
+  readonly workers: ReadonlyArray<unknown>
+  /** Whether it needs the worker of `job`. */
+  readonly hasJobs?: boolean
+}
+
+export const programOf = (history: History, index: number) => {
   const { hasTriggers, releases, steps } = history
   const release = releases[index]!
   const collections = Record.map(release, (_, side) =>
@@ -57,6 +67,25 @@ const makeProgram = (history: History, index: number, tasks: Array<Task>) => {
     )
   )
   const triggers = hasTriggers ? Triggers.partsOf(history, index, collections) : undefined
+  const policies = sides.map((side) => {
+    const [read, write] = release[side].rules.map(
+      (name) => (me: { id: string }) => Effect.succeed(translate(release[side], rules[name](me.id)))
+    )
+    return collections[side].rules(Me, { read, write })
+  })
+  const parts: Parts = {
+    collections: [collections, triggers?.collections ?? []],
+    handlers: [policies, triggers?.handlers ?? []],
+    workers: [],
+    hasJobs: steps.some(({ kind }) => kind === "job")
+  }
+  return { parts, collections, index, release, triggers }
+}
+
+const makeApp = (
+  { collections, handlers, hasJobs, workers }: Parts,
+  tasks: Array<Task>
+): App.App => {
   const handler = (at: number) =>
     Effect.mapBoth(tasks[at]!.body, {
       onSuccess: (result) => void (tasks[at]!.result = result),
@@ -72,19 +101,12 @@ const makeProgram = (history: History, index: number, tasks: Array<Task>) => {
     )
     yield* Deferred.into(block, tasks[at]!.ended)
   })
-  const policies = sides.map((side) => {
-    const [read, write] = release[side].rules.map(
-      (name) => (me: { id: string }) => Effect.succeed(translate(release[side], rules[name](me.id)))
-    )
-    return collections[side].rules(Me, { read, write })
-  })
-  const app: App.App = (App.make as any)({
+  return (App.make as any)({
     api: [Run, Look],
-    collections: [collections, triggers?.collections ?? []],
-    handlers: [Run.toLayer(handler), Look.toLayer(handler), policies, triggers?.handlers ?? []],
-    workers: steps.some(({ kind }) => kind === "job") ? [worker] : []
+    collections,
+    handlers: [Run.toLayer(handler), Look.toLayer(handler), ...handlers],
+    workers: hasJobs ? [worker, ...workers] : workers
   })
-  return { app, collections, index, release, triggers }
 }
 
 /** The commands find it in the place of `DistriNode.layer`, so they open no socket. */
@@ -100,7 +122,7 @@ export const platform = Effect.gen(function* () {
 })
 
 const makeNode = (
-  history: History,
+  settings: Settings,
   seeds: Array<ReturnType<typeof address>>,
   listen: string,
   engine: Engine
@@ -109,7 +131,13 @@ const makeNode = (
   const storage = engine
     ? { engine }
     : { data: "/data", log: { segmentBytes: 65_536 }, leaveOnStop: false }
-  const options = { ...storage, listen, seeds, drainTimeout: 0, migrateAfter: history.migrateAfter }
+  const options = {
+    ...storage,
+    listen,
+    seeds,
+    drainTimeout: 0,
+    migrateAfter: settings.migrateAfter
+  }
   let scope = Scope.makeUnsafe()
   let node: CloudNode["Service"]
   let isCutOff = false
@@ -131,7 +159,7 @@ const makeNode = (
         Effect.map((context) => void (node = Context.get(context, CloudNode))),
         Effect.updateService(Transport, cutOff),
         Effect.provideService(Disk, disk),
-        Effect.provideService(CascadedMax, history.cascadedMax)
+        Effect.provideService(CascadedMax, settings.cascadedMax)
       ),
     stop,
     /** It hands nothing over. */
@@ -147,23 +175,26 @@ const makeNode = (
 
 const together = { concurrency: "unbounded", discard: true } as const
 
-export const startCloud = Effect.fnUntraced(function* (
-  history: History,
+export const startCloud = Effect.fnUntraced(function* <Program extends { readonly parts: Parts }>(
+  settings: Settings,
   log: Array<string>,
-  engine: Engine
+  engine: Engine,
+  programOfRelease: (index: number) => Program
 ) {
   const logger = Logger.make(({ cause, message }) =>
     log.push(`${message} ${Cause.prettyErrors(cause).join()}`)
   )
   const tasks: Array<Task> = []
-  const seeds = [1, 2, 3].slice(0, history.nodes).map(address)
-  const nodes = seeds.map((listen) => makeNode(history, seeds, listen, engine))
-  let program = makeProgram(history, 0, tasks)
+  const seeds = [1, 2, 3].slice(0, settings.nodes).map(address)
+  const nodes = seeds.map((listen) => makeNode(settings, seeds, listen, engine))
+  let release = 0
+  let program = programOfRelease(release)
+  let app = makeApp(program.parts, tasks)
   const stop = (some: typeof nodes) => Effect.forEach(some, (node) => node.stop, together)
   const restart = (some: typeof nodes) =>
     Effect.andThen(
       stop(some),
-      Effect.forEach(some, (node) => node.start(program.app), together)
+      Effect.forEach(some, (node) => node.start(app), together)
     ).pipe(Effect.provideService(Logger.CurrentLoggers, new Set([logger])))
   yield* Effect.addFinalizer(() => stop(nodes))
   yield* restart(nodes)
@@ -200,9 +231,10 @@ export const startCloud = Effect.fnUntraced(function* (
         )
     ),
     deploy: Effect.suspend(() => {
-      program = makeProgram(history, program.index + 1, tasks)
+      program = programOfRelease(++release)
+      app = makeApp(program.parts, tasks)
       return restart(nodes)
     })
   }
 })
-export type Cloud = Effect.Success<ReturnType<typeof startCloud>>
+export type Cloud = Effect.Success<ReturnType<typeof startCloud<ReturnType<typeof programOf>>>>

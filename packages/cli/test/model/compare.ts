@@ -11,7 +11,7 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { isDeepStrictEqual } from "node:util"
 import { ListCascades } from "../../../core/src/cloud/DataServices.ts"
-import { type Action, type Cloud, type Engine, platform, startCloud } from "./cloud.ts"
+import { type Action, type Cloud, type Engine, platform, programOf, startCloud } from "./cloud.ts"
 import { checkComplete } from "./defaults.ts"
 import { type Fields, select } from "./documents.ts"
 import { perform, previewOf, read, readAll, succeed } from "./entries.ts"
@@ -59,7 +59,7 @@ const expectEqual = (what: string, actual: unknown, expected: unknown) =>
 const differing = (a: Fields, b: Fields) =>
   Object.keys({ ...a, ...b }).filter((key) => !isDeepStrictEqual(a[key], b[key]))
 
-const expectData = (what: string, actual: Model.Data, expected: Model.Data) => {
+export const expectData = (what: string, actual: Model.Data, expected: Model.Data) => {
   if (isDeepStrictEqual(actual, expected)) return Effect.void
   const lines = [...new Set([...actual, ...expected].map(({ _id }) => _id))].flatMap((id) => {
     const [is, should] = [Model.find(actual, id), Model.find(expected, id)]
@@ -71,7 +71,7 @@ const expectData = (what: string, actual: Model.Data, expected: Model.Data) => {
   return Effect.fail([what, ...lines].join("\n"))
 }
 
-const eventually = (check: Action) =>
+export const eventually = (check: Action) =>
   Effect.retry(check, { schedule: Schedule.exponential(50), times: 8 })
 
 const observe = (run: Run, what: string): Action => {
@@ -90,7 +90,7 @@ const count = ({ tally }: Run, step: Step, outcome: keyof Tally[string]) => {
     (tally[name] ??= { accepted: 0, rejected: 0, deferred: 0 })[outcome] += 1
 }
 
-const awaitCascades = ({ cloud }: Run) =>
+export const awaitCascades = ({ cloud }: { readonly cloud: Pick<Cloud, "operator"> }) =>
   eventually(
     Effect.flatMap(cloud.operator.call(ListCascades, undefined), (all) =>
       expectEqual("a cascade does not end", all, [])
@@ -350,7 +350,7 @@ export interface Failure {
   readonly log: ReadonlyArray<string>
 }
 
-const newFolder = Effect.acquireRelease(
+export const newFolder = Effect.acquireRelease(
   Effect.sync(() => mkdtempSync(join(tmpdir(), "distri-model-"))),
   (folder) => Effect.sync(() => rmSync(folder, { recursive: true }))
 )
@@ -363,39 +363,54 @@ const fill = (method: string, documents: Model.Data) =>
     documents: [each]
   }))
 
-export const compare = (history: History, tally: Tally, engine?: Engine) => {
-  const log: Array<string> = []
-  let [steps, place] = [0, "start"]
-  const program = Effect.gen(function* () {
-    const [cloud, folder, data] = [
-      yield* startCloud(history, log, engine),
-      yield* newFolder,
-      history.initial
-    ]
-    const run: Run = {
-      cloud,
-      history,
-      folder,
-      log,
-      tally,
-      data,
-      backup: [],
-      hasDeleted: false,
-      mayLag: false,
-      incomplete: new Set()
-    }
-    yield* bySystem(run, [...fill("add", data.map(unlinked)), ...fill("replace", data)])
-    for (const step of history.steps) {
-      ;[steps, place] = [steps + 1, step.kind]
-      yield* take(run, step)
-      if (history.hasTriggers) yield* checkTriggers(run)
-    }
-    place = "end"
-    yield* checkStored(run)
-    yield* checkTriggers(run)
-  })
-  return Effect.flatMap(platform, (services) => Effect.provideContext(program, services)).pipe(
+export const compare = (history: History, tally: Tally, engine?: Engine) =>
+  attempt(
+    Effect.fnUntraced(function* (progress: Progress) {
+      const { log } = progress
+      const [cloud, folder, data] = [
+        yield* startCloud(history, log, engine, (index) => programOf(history, index)),
+        yield* newFolder,
+        history.initial
+      ]
+      const run: Run = {
+        cloud,
+        history,
+        folder,
+        log,
+        tally,
+        data,
+        backup: [],
+        hasDeleted: false,
+        mayLag: false,
+        incomplete: new Set()
+      }
+      yield* bySystem(run, [...fill("add", data.map(unlinked)), ...fill("replace", data)])
+      for (const step of history.steps) {
+        progress.steps += 1
+        progress.place = step.kind
+        yield* take(run, step)
+        if (history.hasTriggers) yield* checkTriggers(run)
+      }
+      progress.place = "end"
+      yield* checkStored(run)
+      yield* checkTriggers(run)
+    })
+  )
+
+export interface Progress {
+  steps: number
+  place: string
+  readonly log: Array<string>
+}
+
+/** Runs a comparison on a network in memory, and returns where it has failed. */
+export const attempt = (begin: (progress: Progress) => Action) => {
+  const progress: Progress = { steps: 0, place: "start", log: [] }
+  return Effect.flatMap(platform, (services) =>
+    Effect.provideContext(begin(progress), services)
+  ).pipe(
     Effect.catchCause((cause) => {
+      const { log, place, steps } = progress
       const issue = Cause.hasDies(cause) ? Cause.pretty(cause) : Cause.squash(cause)
       return Effect.succeed({ steps, issue: `${place}: ${issue}`, log: log.slice(-5) })
     }),

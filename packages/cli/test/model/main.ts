@@ -6,7 +6,8 @@ import * as Postgres from "../../../harness/postgres/Postgres.ts"
 import type { Tally } from "./compare.ts"
 import { withDefaultSteps } from "./defaults.ts"
 import { generate } from "./history.ts"
-import { check, checkOnPostgres, report, shrink } from "./search.ts"
+import * as Search from "./search.ts"
+import * as Tenants from "./tenants/search.ts"
 import { withTriggers } from "./triggers.ts"
 
 const help = `Sends generated writes through every entry point, and compares the documents with a model.
@@ -15,8 +16,9 @@ const help = `Sends generated writes through every entry point, and compares the
 
   --seeds N   how many histories (200)
   --from N    the first seed (1)
-  --steps N   ends each history after that many of its about 32 steps
+  --steps N   ends each history after that many steps
   --triggers  adds a trigger that keeps a sum, and a history
+  --tenants   uses another application, which combines triggers, cascades, schedules, imports and restores
   --all       lists every failure, instead of shrinking the first
   --postgres  runs on a PostgreSQL server that it starts, in real time and without shrinking`
 
@@ -27,19 +29,30 @@ const { values } = parsed({
     steps: { type: "string", default: "100" },
     all: { type: "boolean" },
     triggers: { type: "boolean" },
+    tenants: { type: "boolean" },
     postgres: { type: "boolean" },
     help: { type: "boolean" }
   }
 })
 const print = (line: string) => process.stdout.write(`${line}\n`)
 
+const entryPoints = {
+  ...Search,
+  generate: (seed: number) => {
+    const drawn = withDefaultSteps(generate(seed))
+    return values.triggers ? withTriggers(drawn) : drawn
+  }
+}
+// Each takes only its own histories.
+const model = (values.tenants ? Tenants : entryPoints) as typeof entryPoints
+const { check, checkOnPostgres, report, shrink } = model
+
 const search = Effect.fnUntraced(function* (from: number, seeds: number, steps: number) {
   const server = values.postgres ? yield* Postgres.start() : undefined
   const tally: Tally = {}
   let passed = 0
   for (let seed = from; seed < from + seeds; seed += 1) {
-    const drawn = withDefaultSteps(generate(seed))
-    const whole = values.triggers ? withTriggers(drawn) : drawn
+    const whole = model.generate(seed)
     const history = { ...whole, steps: whole.steps.slice(0, steps) }
     const failure = yield* server
       ? checkOnPostgres(server.url, history, tally)
@@ -55,7 +68,7 @@ const search = Effect.fnUntraced(function* (from: number, seeds: number, steps: 
   }
   for (const name of Object.keys(tally).toSorted())
     print(
-      name.padEnd(18) +
+      name.padEnd(30) +
         Object.entries(tally[name]!)
           .map(([outcome, count]) => `${count} ${outcome}`.padStart(16))
           .join("")

@@ -13,7 +13,7 @@ export const check = async (history: History, tally: Tally = {}) =>
 export const checkOnPostgres = (url: string, history: History, tally: Tally = {}) =>
   compare(history, tally, PostgresEngine.layer({ url, schema: `seed_${history.seed}` }))
 
-const kindOf = ({ issue }: Failure) => issue.split("\n")[0]
+export const kindOf = ({ issue }: Failure) => issue.split("\n")[0]
 
 /** The later steps are written for the new release. */
 const deploys = (step?: Step): boolean =>
@@ -38,7 +38,8 @@ export const shrink = async (whole: History, first: Failure) => {
   return [history, failure] as const
 }
 
-const lineOf = (value: unknown) => `  ${JSON.stringify(value).replaceAll(/"([\w$]+)":/g, "$1:")}`
+export const lineOf = (value: unknown) =>
+  `  ${JSON.stringify(value).replaceAll(/"([\w$]+)":/g, "$1:")}`
 
 export const report = (
   { initial, releases, seed, steps, ...settings }: History,
