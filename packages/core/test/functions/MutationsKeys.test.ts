@@ -94,6 +94,9 @@ simulated("[FN32] a key is not reused for `null` in the place of `undefined`", (
   }).pipe(Effect.provide(Base))
 )
 
+const callOf = (service: Service.Any, payload: unknown) =>
+  Outcomes.callIdOf(service, payload, { idempotencyKey: "k" }, undefined, keyring)
+
 it("[FN3] a retry finds its outcome after a release has added fields with defaults", () => {
   const zero = Schema.Int.pipe(Schema.withDecodingDefaultKey(Effect.succeed(0)))
   const bill = (more: Schema.Struct.Fields, ofLine: Schema.Struct.Fields) =>
@@ -106,8 +109,6 @@ it("[FN3] a retry finds its outcome after a release has added fields with defaul
       success: Schema.Int
     })
   const [before, after] = [bill({}, {}), bill({ fee: zero }, { rebate: zero })]
-  const callOf = (service: Service.Any, payload: unknown) =>
-    Outcomes.callIdOf(service, payload, { idempotencyKey: "k" }, undefined, keyring)
   const outcome = { kind: "success", json: "7" } as const
   const first = callOf(before, { tip: 0, lines: [{ n: 1 }] })
   const mutations = [Outcomes.toMutation(first, { _tag: "Batch", operations: [] }, outcome)]

@@ -173,12 +173,14 @@ const unrecorded = ({ own, stored }: ReturnType<typeof wantedBy>): Array<Records
 export const admit = Effect.fnUntraced(function* (node: Node, definitions: ReadonlyArray<Any>) {
   const { host } = node
   const forAll = <E extends Error, R>(phase: (definition: Any) => Effect.Effect<unknown, E, R>) =>
-    Effect.forEach(definitions, (each) => Effect.catch(phase(each), refuse(host, each)), {
+    Effect.forEach(definitions, (each) => phase(each).pipe(Effect.catch(refuse(host, each))), {
       concurrency: "unbounded",
       discard: true
     })
   yield* forAll((each) => check(host, each, node.confirmed))
-  yield* Effect.catch(throughOutages(Records.createRecords(host)), refuse(host, definitions[0]!))
+  yield* throughOutages(Records.createRecords(host)).pipe(
+    Effect.catch(refuse(host, definitions[0]!))
+  )
   yield* forAll(
     Effect.fnUntraced(function* (each) {
       yield* create(host, each)
