@@ -24,7 +24,7 @@ const flags = {
   cancel: booleanFlag("cancel", "Lets the cloud accept writes again, unless the copy can"),
   force: booleanFlag(
     "force",
-    "With --cancel: does not check PostgreSQL. Use it only if the copy is gone for good"
+    "With --cancel: does not check PostgreSQL. Use it only if the copy does not exist, or is gone for good"
   )
 }
 

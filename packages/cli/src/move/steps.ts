@@ -20,8 +20,10 @@ import { failCommand } from "../Program.ts"
 
 /** A schema, on one connection. `postgres/internal/move.ts` implements this. */
 export interface Destination<A> {
-  /** See `Move`. */
+  /** Identifies the server, the database and the schema, by whichever address they are reached. */
   readonly destination: string
+  /** When the server started. Only this tells it from a physical copy. */
+  readonly started: number
   readonly title: string
   /** The log id of the cloud in the schema, if it has one. */
   readonly logId: Effect.Effect<string | undefined, Error>
@@ -43,11 +45,23 @@ const setMove = Effect.fnUntraced(function* (ifRev: LogIndex | undefined, move?:
 
 export const alreadyOnPostgres = "this cloud already runs on PostgreSQL"
 
+/** The end of a stored `destination`. A hold of 0.6.0 has none. */
+const startedSuffix = /@[\d.]+$/
+const destinationOf = (to: Destination<unknown>) => `${to.destination}@${to.started}`
+
 const requireSame = (held: Move | undefined, { destination }: Destination<unknown>) =>
-  held === undefined || held.destination === destination
+  held === undefined || held.destination.replace(startedSuffix, "") === destination
     ? Effect.void
     : failCommand(
         `writes are held for a move to another destination, ${held.title}; give its URL to finish or cancel that move`
+      )
+
+/** An empty schema on a physical copy of the server does not prove that the move has not committed (PG112). */
+const requireSameServer = (held: Move | undefined, to: Destination<unknown>) =>
+  held === undefined || [to.destination, destinationOf(to)].includes(held.destination)
+    ? Effect.void
+    : failCommand(
+        `this server has restarted or failed over since the move began, or is a copy of the one that received it. Check that ${held.title} has no cloud: its schema must lack the table "cloud". Then run "distri engine move --cancel --force", and move again if you wish`
       )
 
 /** Waits for the writes that were on their way, for up to 5 s. */
@@ -73,10 +87,11 @@ export const move = Effect.fnUntraced(function* <A>(
   if (isOnPostgres) return yield* failCommand(alreadyOnPostgres)
   yield* requireSame(earlier, to)
   if (earlier !== undefined && earlier.id === (yield* to.logId)) return undefined
+  yield* requireSameServer(earlier, to)
   yield* to.lock
   for (const issue of optionIssues) yield* onStep(`on PostgreSQL, the option ${issue}`)
   const id = yield* (yield* SecureRandom.SecureRandom).ulid
-  const record = { id, destination: to.destination, title: to.title }
+  const record = { id, destination: destinationOf(to), title: to.title }
 
   const copy = Effect.gen(function* () {
     yield* onStep("holding all writes; reads continue")
@@ -128,6 +143,7 @@ export const cancel = Effect.fnUntraced(function* (to: Destination<unknown> | un
       return yield* failCommand(
         `${held.title} has a cloud that may have accepted writes, so this one stays held. To keep those writes, use "distri engine copy --from URL --to DIR" instead. To discard them, stop its nodes, run "drop schema NAME cascade", and repeat this command`
       )
+    yield* requireSameServer(held, to)
     yield* to.lock
   }
   yield* setMove(held.rev)

@@ -13,6 +13,7 @@ import * as Schema from "effect/Schema"
 import { readFileSync, writeFileSync } from "node:fs"
 import * as Cloud from "../../../harness/cloud.ts"
 import * as FreePorts from "../../../harness/FreePorts.ts"
+import * as Postgres from "../../../harness/postgres/Postgres.ts"
 import { withSharedServer } from "../../../harness/postgres/sharedServer.ts"
 import { Environment } from "../../../node/src/internal/machine.ts"
 import * as Settings from "../../../node/src/internal/settings.ts"
@@ -108,6 +109,18 @@ test("[PG105] a finished move is cancelled once its schema is dropped", function
   yield* postgres.sql("drop schema finished cascade")
   assert.include(yield* node.text(`${command} --cancel`), "the cloud accepts writes")
   yield* node.succeed('db add users {"_id":"after"}')
+})
+
+test("[PG112] a physical copy of the server neither cancels nor repeats a move", function* (postgres) {
+  const copy = yield* Postgres.startStandby(postgres, "copy")
+  yield* copy.sql("select pg_promote()")
+  const moveTo = ({ url }: typeof copy) => `engine move --to ${url}?schema=original`
+  const node = yield* startNode()
+  yield* node.succeed(moveTo(postgres))
+  for (const flag of [" --cancel", ""])
+    assert.include(yield* node.error(moveTo(copy) + flag), "or is a copy")
+  assert.include(yield* node.error('db add users {"_id":"after"}'), held)
+  assert.isEmpty(yield* copy.sql("select from pg_namespace where nspname = 'original'"))
 })
 
 test("[PG106] the preview names scans and options, and estimates the size", function* (postgres) {

@@ -25,6 +25,7 @@ export const inMemory = (name = "a"): Target => {
     let hasLock = false
     const destination: Steps.Destination<unknown> = {
       destination: name,
+      started: 1,
       title: `schema ${name}`,
       logId: Effect.sync(() => committed?.logId),
       lock: Effect.suspend(() => {

@@ -31,7 +31,7 @@ import { isSchedule } from "./internal/storage/options.ts"
 export const Move = Schema.Struct({
   /** Of one run of the command. It becomes the log id of the copy. */
   id: Schema.String,
-  /** Identifies the server, the database and the schema, by whichever address they are reached. */
+  /** Identifies the server, the database and the schema. `cli/move/steps.ts` has its format. */
   destination: Schema.String,
   /** Names the destination in messages. It has no password. */
   title: Schema.String,

@@ -6,7 +6,7 @@ import { queryJson } from "./server/connection.ts"
 import * as Schema from "./server/schema.ts"
 import { connect } from "./server/single.ts"
 
-/** A standby has the identifier of its primary, so it survives a failover. */
+/** A standby has the identifier of its primary, and so does every other physical copy. */
 const identitySql = `select json_build_array(system_identifier::text, current_database()) from pg_control_system()`
 
 export const open = Effect.fnUntraced(function* (
@@ -19,6 +19,7 @@ export const open = Effect.fnUntraced(function* (
   const cloud = `"${name}".cloud`
   return {
     destination: `${system}/${database}/${name}`,
+    started: connection.settings.started,
     title: `${title()}/${database}?schema=${name}`,
     logId: Effect.gen(function* () {
       if (!(yield* query<boolean>(`to_regclass('${cloud}') is not null`))) return undefined
