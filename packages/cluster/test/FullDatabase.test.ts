@@ -86,6 +86,30 @@ for (const [name, write] of writers.filter(([name]) => name !== "the client"))
     })
   )
 
+simulated(
+  "[WF130] another worker replaces one whose last attempt waits for room, until that ends",
+  () =>
+    Effect.gen(function* () {
+      const { deploy, run } = yield* makeCloud({ maxBytes: 100_000 })
+      const isFull = Latch.makeUnsafe()
+      const started: Array<string> = []
+      const work = (job: string): Work => {
+        started.push(job)
+        if (job === "slow") return Effect.sleep("1 minute")
+        return transact(() => Effect.asVoid(job === "add" ? addNote : db(Notes).delete("ballast")))
+      }
+      yield* deploy(Once.consume((job) => Effect.andThen(isFull.await, () => work(job))) as never)
+      for (const job of ["add", "add", "purge"]) yield* run(Once.offer(job))
+      yield* (yield* run(Client)).collection(Notes).add(ballast)
+      yield* Effect.andThen(isFull.open, Effect.sleep("20 seconds"))
+      assert.deepEqual(yield* run(written), ["later", "later"])
+
+      for (const job of ["slow", "slow"]) yield* run(Once.offer(job))
+      yield* Effect.sleep("20 seconds")
+      assert.deepEqual(started, ["add", "add", "purge", "slow"])
+    })
+)
+
 simulated("[WF51] completed debounced jobs make room", () =>
   Effect.gen(function* () {
     const { deploy, run } = yield* makeCloud({ options: { bytesMax: 10_000 } })

@@ -17,6 +17,7 @@ import * as PersistedQueue from "effect/persistence/PersistedQueue"
 import * as Pull from "effect/Pull"
 import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
+import type * as Scope from "effect/Scope"
 import { ResultUnreadable } from "../../ClusterError.ts"
 import { attemptOf, reserve } from "../transact/attempts.ts"
 import { getLocal, type Job, Jobs } from "../storage/collections.ts"
@@ -24,7 +25,7 @@ import { hasLimits, type Policy } from "./policy.ts"
 import { dateOf } from "../storage/envelopes.ts"
 import { writeAll } from "../storage/inMutation.ts"
 import { commitFenced } from "../transact/checkpoint.ts"
-import { HasLaterAttempt } from "../transact/commit.ts"
+import { FreeWorker } from "../transact/commit.ts"
 import { fenceOfJob } from "./receipts.ts"
 import { Blocks } from "../transact/work.ts"
 import { type ClaimedJob, CurrentJob, JobLost } from "../storage/currentWork.ts"
@@ -49,6 +50,8 @@ const grace = "5 seconds"
 /** Each worker is a fiber, also while it is idle. */
 const defaultWorkersMax = 1000
 const defaultMaxAttempts = 10
+/** Of one queue on one node. Each keeps the memory of its handler. */
+const replacedWorkersMax = 100
 
 export const startWorkers = Effect.fnUntraced(function* (
   definition: Definition,
@@ -76,14 +79,19 @@ export const startWorkers = Effect.fnUntraced(function* (
   const report = makeReport(definition, node)
   const holds = node && WriteHold.watch(node.database.host!)
   const wasHeldSince = (ended?: number) => holds?.held.isOpen() || holds?.ended !== ended
-  const attempt = (value: unknown, { attempts, id }: Omit<JobInfo, "idempotencyKey">) =>
+  const attempt = (
+    value: unknown,
+    { attempts, id }: Omit<JobInfo, "idempotencyKey">,
+    replace: Replace
+  ) =>
     Effect.flatMap(CurrentJob, (job) => {
       if (job && node && mustWait(node.database, job)) return Effect.fail(new StillFull())
       const info = infoOf(id, attempts, job)
       const handling = Effect.provideService(
         attemptOf(who, () => handler(value, info), job?.occurrence?.schedule ?? id),
-        HasLaterAttempt,
-        attempts < maxAttempts
+        FreeWorker,
+        // A last attempt that ended would fail its job, so it waits on.
+        attempts < maxAttempts ? Effect.die : replace
       )
       const running = job && hasLimits(policy) ? watched(definition, job, handling) : handling
       const ended = holds?.ended
@@ -92,30 +100,60 @@ export const startWorkers = Effect.fnUntraced(function* (
         wasHeldSince(ended) ? Effect.interrupt : report(cause, value, info)
       )
     })
+  const take = queue.take as unknown as TakeFor
+  yield* runWorkers(node, name, concurrency, (begin) =>
+    take((value, info) => attempt(value, info, begin()), consumer)
+  )
+})
+
+/** Starts another worker in place of this one, which ends with its job (WF130). */
+type Replace = () => Effect.Effect<void>
+
+/** `takeJob` runs one job, and calls `begin` once it has one. */
+const runWorkers = Effect.fnUntraced(function* (
+  node: Blocks["Service"] | undefined,
+  name: string,
+  concurrency: number,
+  takeJob: (begin: () => Replace) => Effect.Effect<void, unknown>
+) {
+  const context = yield* Effect.context<Scope.Scope>()
+  const workers = new Map<Fiber.Fiber<void>, { isBusy: boolean }>()
   let isStopping = false
   const work = Effect.fnUntraced(function* (worker: { isBusy: boolean }) {
-    const beginCharge = yield* chargeFiber(`the queue ${definition.name}`)
-    const taking = (queue.take as unknown as TakeFor)((value, info) => {
+    const beginCharge = yield* chargeFiber(`the queue ${name}`)
+    let isReplaced = false
+    const replace = () => {
+      if (isReplaced || isStopping || workers.size >= concurrency + replacedWorkersMax)
+        return Effect.void
+      isReplaced = true
+      return start
+    }
+    const taking = takeJob(() => {
       worker.isBusy = true
       beginCharge()
-      return attempt(value, info)
-    }, consumer)
+      return replace
+    })
     for (;;) {
       yield* Effect.catchCause(taking, (cause) =>
-        worker.isBusy ? Effect.void : pauseAfter(definition.name, cause)
+        worker.isBusy ? Effect.void : pauseAfter(name, cause)
       )
-      if (isStopping) return
+      if (isStopping || isReplaced) return
       worker.isBusy = false
     }
   })
+  // In the consumer's context, even if a handler runs it.
+  const start: Effect.Effect<void> = Effect.gen(function* () {
+    const worker = { isBusy: false }
+    const fiber = yield* Effect.forkScoped(Effect.provideService(work(worker), Acting, undefined))
+    workers.set(fiber, worker)
+    fiber.addObserver(() => workers.delete(fiber))
+  }).pipe(Effect.updateContext<never, Scope.Scope>(() => context))
 
-  const workers = Array.from({ length: concurrency }, () => ({ isBusy: false }))
-  const fibers = yield* Effect.forEach(workers, (worker) =>
-    Effect.forkScoped(Effect.provideService(work(worker), Acting, undefined))
-  )
+  yield* Effect.replicateEffect(start, concurrency, { discard: true })
   yield* Effect.addFinalizer(() => {
     isStopping = true
-    const idle = fibers.filter((_, at) => !workers[at]!.isBusy)
+    const fibers = [...workers.keys()]
+    const idle = fibers.filter((fiber) => !workers.get(fiber)!.isBusy)
     return withinGrace(node, Effect.andThen(Fiber.interruptAll(idle), Fiber.awaitAll(fibers)))
   })
 })

@@ -42,10 +42,13 @@ const pauseMsAfter = (tries: number) => Math.min(100 * 2 ** tries, 2000)
 /** About five seconds, and then five minutes. */
 const [triesBeforeWarning, triesPerWarning] = [6, 150]
 
-/** Whether the work has a later attempt. It then gives up its worker, whose next job may be what makes room (FL5). */
-export const HasLaterAttempt = Context.Reference<boolean>("@distri/cluster/HasLaterAttempt", {
-  defaultValue: () => false
-})
+/** Runs once the work has lacked room for five seconds: its worker's next job may be what makes room (FL5). */
+export const FreeWorker = Context.Reference<(obstacle: Error) => Effect.Effect<void>>(
+  "@distri/cluster/FreeWorker",
+  {
+    defaultValue: () => () => Effect.void
+  }
+)
 
 /** Returns the text of the block's result or error. `body` is `run` of `block.ts`. */
 export const commitOnce = Effect.fnUntraced(function* (
@@ -58,8 +61,8 @@ export const commitOnce = Effect.fnUntraced(function* (
   let hasLackedRoom = false
   const waitAfter = Effect.fnUntraced(function* (obstacle: Error) {
     tries += 1
-    if (tries >= triesBeforeWarning && hasTag(obstacle, roomErrors) && (yield* HasLaterAttempt))
-      return yield* Effect.die(obstacle)
+    if (tries >= triesBeforeWarning && hasTag(obstacle, roomErrors))
+      yield* (yield* FreeWorker)(obstacle)
     if (Predicate.isTagged(obstacle, "DatabaseFull")) {
       hasLackedRoom = true
       yield* logFull(name, `${name} waits, and tries again`)
