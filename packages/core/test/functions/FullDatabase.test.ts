@@ -145,3 +145,30 @@ test(
   },
   { databaseLimits: { maxDocuments: 20 } }
 )
+
+for (const size of [1, 3])
+  onPostgres(test)(
+    `[FN70] with ${size} nodes, a direct write to a full collection leaves its key unused`,
+    function* ({ client }) {
+      const small = client.collection(Small)
+      yield* Effect.andThen(small.create, small.add({ _id: "first", text }))
+      const add = {
+        _tag: "AddDocument",
+        collection: "small",
+        document: { _id: "second", text }
+      } as const
+      const batch = { _tag: "Batch", operations: [add] } as const
+      for (const [operation, tag] of [
+        [add, "CollectionFull"],
+        [batch, "BatchRefused"]
+      ] as const) {
+        const write = client.documents.execute(operation, { idempotencyKey: tag })
+        assert.equal((yield* Effect.flip(write))._tag, tag)
+        yield* small.deleteAll({})
+        // The repeat meets a collection that its first attempt has filled.
+        assert.deepEqual(yield* write, yield* write)
+        yield* Effect.andThen(small.delete("second"), small.add({ _id: "first", text }))
+      }
+    },
+    { size }
+  )

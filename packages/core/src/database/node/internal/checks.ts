@@ -5,6 +5,7 @@ import * as Effect from "effect/Effect"
 import type { Pacer } from "../../caller/internal/pacer.ts"
 import type { FunctionHost } from "../FunctionHost.ts"
 import * as CascadeGate from "./cascadeGate.ts"
+import * as CollectionLimits from "./collectionLimits.ts"
 import * as FileGate from "./fileGate.ts"
 import * as GroupedCommits from "./groupedCommits.ts"
 import * as LanguageGate from "./languageGate.ts"
@@ -34,6 +35,7 @@ export const make = Effect.fnUntraced(function* (
     FileGate.make((holds) => commit(holds), random.ulid),
     language.check,
     yield* ScanLimit.make(replica, pacer, maxScanned),
+    yield* CollectionLimits.make(replica, pacer),
     cascadeGate
   ]
 
