@@ -31,6 +31,7 @@ import {
   reserve
 } from "./internal/transact/attempts.ts"
 import { noLimit } from "./internal/entities/cron.ts"
+import { nextTime } from "./internal/entities/cronTimes.ts"
 import { CurrentMessage } from "./internal/entities/entities.ts"
 import { withoutPause } from "./internal/jobs/timing.ts"
 import { textOfCause } from "./internal/storage/envelopes.ts"
@@ -131,7 +132,7 @@ const withRetries = Effect.fnUntraced(function* <R>(
   attempt: Effect.Effect<void, unknown, R>
 ) {
   const now = yield* DateTime.now
-  const next = Cron.next(cron, now).getTime()
+  const next = nextTime(cron, now.epochMilliseconds)
   const message = yield* CurrentMessage
   yield* Effect.logWarning(
     `a run of ${who} has not ended by the next time of its schedule, and no other begins until it has; give slow calls a timeout`

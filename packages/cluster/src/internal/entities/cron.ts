@@ -36,6 +36,7 @@ import { cronPrefix } from "../storage/effectInternals.ts"
 import { dateOf, hashOf, hashOfWrites, textOfCause, timeOf } from "../storage/envelopes.ts"
 import type { Ownership } from "../leases/runnerStorage.ts"
 import { makeIsPassedOver } from "./cronOrder.ts"
+import { nextTime } from "./cronTimes.ts"
 import * as CronZone from "./cronZone.ts"
 import { CurrentMessage, type Guard, type Handlers, type Message } from "./entities.ts"
 import { updateOf } from "./requestUpdates.ts"
@@ -107,7 +108,7 @@ export const make = Effect.fnUntraced(function* (ownership: Ownership, failures:
     if (
       runsLatest(each) &&
       mayBeReplaced(stored?.document) &&
-      Cron.next(cron, at).getTime() <= nowMs
+      nextTime(cron, at.getTime()) <= nowMs
     ) {
       yield* send(entity, latestTime(cron, at, nowMs))
       const times = describeTimes([at, ...(yield* missed)])
@@ -126,7 +127,11 @@ export const make = Effect.fnUntraced(function* (ownership: Ownership, failures:
     const name = type.slice(cronPrefix.length)
     return Effect.andThen(liftDefaultLimit(name, schedule), fixZone(name, schedule))
   }
-  return { prepare, guard: guardOf(run), skipCount: () => skipCount }
+  return {
+    prepare,
+    guard: guardOf((each) => Effect.andThen(run(each), sendLostTime(each))),
+    skipCount: () => skipCount
+  }
 })
 
 /** A `ClusterCron` with a limit of its own runs the stored time, as Effect documents. */
@@ -233,6 +238,14 @@ const send = (entity: Run["entity"], time: Date) =>
     return run({ dateTime: DateTime.fromDateUnsafe(time) }, { discard: true })
   }).pipe(Effect.sandbox, Effect.retry(Schedule.spaced("1 second")), Effect.orDie)
 
+/** Effect has scheduled the time that `Cron.next` gives. This adds an earlier one that it has missed (WF39). */
+const sendLostTime = ({ entity, schedule: { calculateNextRunFromPrevious, cron } }: Run) =>
+  Effect.flatMap(Clock.currentTimeMillis, (nowMs) => {
+    const nextMs = nextTime(cron, nowMs)
+    const isLost = !calculateNextRunFromPrevious && nextMs < Cron.next(cron, nowMs).getTime()
+    return isLost ? send(entity, dateOf(nextMs)) : Effect.void
+  })
+
 type SendRun = (
   payload: object,
   options: { readonly discard: true }
@@ -266,10 +279,8 @@ const timesListedMax = 100
 
 const timesAfter = (cron: Cron.Cron, after: Date, untilMs: number, limit = timesListedMax) => {
   const times: Array<Date> = []
-  for (const time of Cron.sequence(cron, after)) {
-    if (time.getTime() > untilMs || times.length >= limit) break
-    times.push(time)
-  }
+  for (let ms = after.getTime(); times.length < limit && (ms = nextTime(cron, ms)) <= untilMs;)
+    times.push(dateOf(ms))
   return times
 }
 

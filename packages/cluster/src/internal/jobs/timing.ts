@@ -6,6 +6,7 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Result from "effect/Result"
 import { InvalidSchedule } from "../../ClusterError.ts"
+import { nextTime, offsetOf } from "../entities/cronTimes.ts"
 import type { Schedule } from "../storage/collections.ts"
 import { dateOf } from "../storage/envelopes.ts"
 import type { ScheduleOptions } from "./options.ts"
@@ -111,8 +112,7 @@ export const timesOf = (timing: Timing): Times => {
   let latest = { ms: 0, ofSecond: NaN }
   const times: Times = {
     after: (ms) => {
-      if (ms < next.fromMs || ms >= next.ms)
-        next = { fromMs: ms, ms: Math.min(nextOf(cron, ms), nextLeftOut(cron, ms)) }
+      if (ms < next.fromMs || ms >= next.ms) next = { fromMs: ms, ms: nextTime(cron, ms) }
       return next.ms
     },
     latest: (ms) => {
@@ -128,35 +128,6 @@ export const timesOf = (timing: Timing): Times => {
   }
   cached.set(key, times)
   return times
-}
-
-const offsetOf = ({ tz }: Cron.Cron, ms: number) =>
-  DateTime.zonedOffset(DateTime.setZone(DateTime.makeUnsafe(ms), Option.getOrThrow(tz)))
-
-/** When the clocks go forward, Effect moves a time that is left out past the real times just after the change. */
-const nextOf = (cron: Cron.Cron, ms: number): number => {
-  let nextMs = Cron.next(cron, ms).getTime()
-  if (offsetOf(cron, nextMs) <= offsetOf(cron, nextMs - shiftMaxMs)) return nextMs
-  for (let earlierMs; (earlierMs = Cron.prev(cron, nextMs).getTime()) > ms;) nextMs = earlierMs
-  return nextMs
-}
-
-/** No zone moves its clocks further. */
-const shiftMaxMs = 2 * 3_600_000
-
-/**
- * The times that are left out when the clocks go forward run after the change, by the old offset (WF39). Effect finds
- * them only from before the change, so it would lose all but the first.
- */
-const nextLeftOut = (cron: Cron.Cron, ms: number): number => {
-  const before = offsetOf(cron, ms - shiftMaxMs)
-  const shiftMs = offsetOf(cron, ms) - before
-  if (shiftMs <= 0) return Infinity
-  const nextMs = Cron.next(
-    Cron.make({ ...cron, tz: DateTime.zoneMakeOffset(before) }),
-    ms
-  ).getTime()
-  return nextMs - ms <= shiftMs && offsetOf(cron, nextMs - shiftMs) === before ? nextMs : Infinity
 }
 
 const isHourly = ({ hours }: Cron.Cron) => hours.size % 24 === 0
