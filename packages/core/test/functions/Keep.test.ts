@@ -321,3 +321,20 @@ test(
   },
   referring
 )
+
+let lookups = 0
+const Idle = new Proxy(Collection.make("idle", { document, keep: { newest: 1, by: "at" } }), {
+  get: (target, name) => ((lookups += 1), Reflect.get(target, name))
+})
+
+test(
+  "[KP2] a write costs nothing for the bound of another collection",
+  function* (cloud) {
+    yield* Effect.andThen(add(cloud, "a", 1), Effect.sleep("5 seconds"))
+    lookups = 0
+    for (const at of range(20)) yield* add(cloud, "b", at)
+    assert.equal(yield* shrunkTo(cloud, 3), "a1,b18,b19")
+    assert.isBelow(lookups, 20)
+  },
+  { collections: [Results, Idle] }
+)

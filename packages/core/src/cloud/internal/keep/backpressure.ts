@@ -23,8 +23,9 @@ export const make = (host: Host, definition: Any) => {
     host.throttle?.set(definition.collection, isBehind || isSignaled)
     wake()
   }
-  host.onState(update)
   return {
+    /** Call it when the stored bounds change, or a hold begins or ends. */
+    update,
     set: (value: boolean) => {
       if (isBehind === value) return
       isBehind = value

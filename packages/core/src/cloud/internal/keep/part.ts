@@ -32,8 +32,7 @@ const start = Effect.fnUntraced(function* (bounded: ReadonlyArray<Any>, node: st
   const host = yield* Host.make(node)
   const { guard } = yield* Halt
   const runners = { host, mutations: yield* LocalMutations.make, queries: yield* LocalQueries.make }
-  for (const definition of bounded)
-    yield* Effect.forkScoped(guard(keepTrimmed(runners, definition)))
+  for (const task of keepTrimmed(runners, bounded)) yield* Effect.forkScoped(guard(task))
   const findDissent = yield* Agreement.make(node, {
     noun: "bound or none",
     agrees: (call, definition) =>

@@ -14,8 +14,9 @@ import { selectionMaxBytes } from "@distri/store/command/Limits"
 import * as Base from "@distri/store/state/Base"
 import * as KeyText from "@distri/store/state/KeyText"
 import type { Stored } from "@distri/store/state/State"
+import * as Tree from "@distri/store/tree/Tree"
 import type { Fields, Value } from "@distri/store/value/Value"
-import type { Change, Dropped } from "@distri/store/watch/Change"
+import type { Change } from "@distri/store/watch/Change"
 import type { Any } from "../../../database/collection/Collection.ts"
 import { Bounds, inForce, recordIn } from "../../../database/node/internal/bounds.ts"
 import * as WriteHold from "../../../database/node/writeHold.ts"
@@ -70,8 +71,44 @@ const debtMax = 10_000
 const surveyPages = 20
 const retryMs = 60_000
 
-/** Never ends. */
-export const keepTrimmed = (runners: Runners, definition: Any) => {
+/** Returns a task for each collection, which never ends. A write costs only the collections that it changes (KP2). */
+export const keepTrimmed = (runners: Runners, definitions: ReadonlyArray<Any>) => {
+  const { host } = runners
+  const all = new Map(definitions.map((each) => [each.collection, makeTrimmer(runners, each)]))
+  const changed = new Set(all.values())
+  const wakeEach = () => all.forEach((each) => changed.add(each))
+  host.onChanges({
+    push: (_, changes) => {
+      for (const change of changes) {
+        if (change.kind === "dropped") continue
+        const isBound = change.collection === Bounds.collection
+        const found = all.get(isBound ? change.id : change.collection)
+        if (found === undefined) continue
+        if (isBound) found.trimmer.backlog.invalidate()
+        else note(found.trimmer, change)
+        changed.add(found)
+      }
+    },
+    reset: () => {
+      for (const { trimmer } of all.values()) trimmer.backlog.invalidate()
+      wakeEach()
+    }
+  })
+  WriteHold.onChange(host, wakeEach)
+  let bounds: unknown
+  host.onState(({ collections }) => {
+    const latest = Tree.get(collections, Bounds.collection)
+    if (latest !== bounds) wakeEach()
+    bounds = latest
+    for (const each of changed) {
+      changed.delete(each)
+      each.wakeAll()
+    }
+  })
+  return Array.from(all.values(), ({ task }) => task)
+}
+
+const makeTrimmer = (runners: Runners, definition: Any) => {
   const { host } = runners
   const [backlog, held, filterOf] = [new Backlog(), new Map(), makeFilterOf(definition)]
   const trimmer: Trimmer = {
@@ -85,16 +122,8 @@ export const keepTrimmed = (runners: Runners, definition: Any) => {
     debt: 0,
     isBusy: false
   }
-  host.onChanges({
-    push: (_, changes) => {
-      for (const change of changes) note(trimmer, change)
-      if (trimmer.isBusy) setBusy(trimmer, true)
-    },
-    reset: () => backlog.invalidate()
-  })
-  const wakers: Array<() => void> = []
+  const wakers = [trimmer.backpressure.update]
   const wakeAll = () => wakers.forEach((wake) => wake())
-  host.onState(wakeAll)
   const task = (hasWork: () => boolean, step: (it: Trimmer) => Effect.Effect<Stepped, unknown>) =>
     leaderTask({
       name: `the bound of "${definition.collection}"`,
@@ -112,7 +141,7 @@ export const keepTrimmed = (runners: Runners, definition: Any) => {
     task(() => held.size > 0, retry),
     trimmer.backpressure.publish
   ]
-  return Effect.all(tasks, { concurrency: "unbounded" })
+  return { trimmer, wakeAll, task: Effect.all(tasks, { concurrency: "unbounded" }) }
 }
 
 const setBusy = (trimmer: Trimmer, isBusy: boolean) => {
@@ -120,18 +149,16 @@ const setBusy = (trimmer: Trimmer, isBusy: boolean) => {
   trimmer.backpressure.set(isBusy && trimmer.debt > debtMax)
 }
 
-const note = (trimmer: Trimmer, change: Change | Dropped) => {
+const note = (trimmer: Trimmer, { after, before, id }: Change) => {
   const { backlog, definition } = trimmer
-  if (change.kind === "dropped") return
-  const { after, before, collection, id } = change
-  if (collection === Bounds.collection && id === definition.collection) backlog.invalidate()
-  if (collection !== definition.collection || after === undefined) return
+  if (after === undefined) return
   const bound = definition.declaredBound!
   if (before === undefined) trimmer.lastInserted = id
   else if (hasSamePosition(bound, before.document, after.document)) return
   const key = valueAt(after.document, bound.per)
   if (bound.per !== undefined && !isKey(key)) return
   if (backlog.add(key, 1)) trimmer.debt += 1
+  if (trimmer.isBusy) setBusy(trimmer, true)
 }
 
 /** Has every change that the backlog has noted. */
