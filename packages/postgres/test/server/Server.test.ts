@@ -163,6 +163,29 @@ long(test)(
   }
 )
 
+long(test)("[PG113] with durableStorage, fsync may be off", function* ({ postgres, url }) {
+  const durable = `${url}&durableStorage=true`
+  yield* Effect.scoped(
+    Effect.gen(function* () {
+      yield* reloadWith(postgres, "fsync", "off")
+      assert.include(yield* refusal(url), "durableStorage=true")
+      const servers = yield* Effect.all([open(durable), open(durable)], { concurrency: 2 })
+      yield* (yield* committerOf(servers[0]))("a")
+      yield* reloadWith(postgres, "synchronous_commit", "off")
+      assert.include(yield* refusal(durable), "synchronous_commit is off")
+    })
+  )
+  // Without the option, the lock checks again.
+  const { schema } = yield* Effect.eventually(open(url))
+  yield* reloadWith(postgres, "fsync", "off")
+  const other = yield* connect(`${postgres.url}`)
+  yield* other.query(`set search_path = ${schema}`)
+  assert.include(
+    inspect(yield* Effect.flip(other.query("select lock_2()")), { depth: 5 }),
+    "fsync is off"
+  )
+})
+
 test("[PG13] refuses a schema that is not this cloud's, also on a new connection", function* ({
   postgres: { sql },
   schema,

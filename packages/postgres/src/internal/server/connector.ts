@@ -4,6 +4,7 @@ import * as Exit from "effect/Exit"
 import * as Schedule from "effect/Schedule"
 import * as Scope from "effect/Scope"
 import { PostgresError } from "../../PostgresOptions.ts"
+import { setFsyncCheck } from "../sql/tables.ts"
 import * as Connection from "./connection.ts"
 import * as Copies from "./copies.ts"
 import { explain, Failure, noAnswer } from "./failure.ts"
@@ -86,7 +87,7 @@ export const make = (config: Config) => {
 /** Creates or checks the tables. Waits for a server that is down, and fails at once for what will not pass (PG11). */
 export const start = (
   { connect, title }: Connector,
-  { isNamed, name, startTimeoutMs, variables }: Config,
+  { durableStorage, isNamed, name, startTimeoutMs, variables }: Config,
   cluster: string,
   beforeEmptyStart: Effect.Effect<void> = Effect.void
 ) => {
@@ -103,6 +104,7 @@ export const start = (
   const open = Effect.fnUntraced(function* (connection: Checked) {
     const cloud = yield* Schema.check(connection, name, cluster)
     const isMigrating = yield* Migrator.begin(connection, name)
+    yield* Connection.transact(connection, name, setFsyncCheck(!durableStorage))
     const hasEraEnded = yield* Copies.endLease(connection, name)
     return { cloud, hasEraEnded, isMigrating, isPooled: connection.isPooled }
   })

@@ -38,6 +38,7 @@ const findIssue = Options.issueFinder<PostgresOptions>(
     tls: { ca: pem, cert: pem, key: pem },
     pooled: Options.boolean,
     atomicPages: Options.boolean,
+    durableStorage: Options.boolean,
     startTimeout: Options.duration
   },
   {
@@ -45,6 +46,7 @@ const findIssue = Options.issueFinder<PostgresOptions>(
       connectionString: "url",
       ssl: "tls",
       pgbouncer: "pooled",
+      fsync: "durableStorage",
       fullPageWrites: "atomicPages",
       ...Object.fromEntries(
         ["host", "port", "user", "username", "password", "database"].map((name) => [name, inUrl])
@@ -90,6 +92,7 @@ export const resolve = Effect.fnUntraced(function* (given: PostgresOptions) {
     tls: yield* tlsOf(options, parameters, hosts),
     pooled: options.pooled,
     atomicPages: options.atomicPages === true,
+    durableStorage: options.durableStorage === true,
     resident: (options.resident ?? []).map(nameOf),
     historyMs: millisOf(options.history ?? "1 hour"),
     startTimeoutMs: millisOf(options.startTimeout ?? "30 seconds")
@@ -111,6 +114,7 @@ const withOptionsOf = (parameters: Url.Parameters, options: PostgresOptions) => 
     schema: parameters.schema,
     pooled: toBoolean(parameters.pooled ?? parameters.pgbouncer),
     atomicPages: toBoolean(parameters.atomicPages),
+    durableStorage: toBoolean(parameters.durableStorage),
     resident: parameters.resident?.split(","),
     history: toDuration(parameters.history),
     startTimeout: toDuration(parameters.startTimeout)

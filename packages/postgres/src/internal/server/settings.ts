@@ -34,7 +34,10 @@ export const check = (connection: Connection, config: Config) =>
     return issue === undefined ? Effect.succeed(settings) : Effect.fail(refused(issue))
   })
 
-const issueOf = (settings: Settings, { atomicPages }: Config): string | undefined => {
+const issueOf = (
+  settings: Settings,
+  { atomicPages, durableStorage }: Config
+): string | undefined => {
   if (Number(settings.server_version_num) < 150_000)
     return `its version is ${settings.server_version}; Distri needs 15 or later`
   if (settings.is_standby)
@@ -43,9 +46,10 @@ const issueOf = (settings: Settings, { atomicPages }: Config): string | undefine
     return `server_encoding is ${settings.server_encoding}; use a database that was created with "encoding 'UTF8'"`
   if (settings.default_transaction_read_only === "on")
     return "default_transaction_read_only is on; turn it off for the role. Some hosts turn it on when the disk is full"
-  for (const name of ["fsync", "synchronous_commit"] as const)
-    if (settings[name] === "off")
-      return `${name} is off, so a crash can lose acknowledged writes; turn it on`
+  if (settings.fsync === "off" && !durableStorage)
+    return "fsync is off, so a crash can lose acknowledged writes; turn it on, or if the storage makes commits durable by itself, as on Neon, add the parameter durableStorage=true to the url"
+  if (settings.synchronous_commit === "off")
+    return "synchronous_commit is off, so a crash can lose acknowledged writes; turn it on"
   if (settings.full_page_writes === "off" && !atomicPages)
     return "full_page_writes is off, so a power loss can corrupt the tables; turn it on, or if the storage never tears a page, add the parameter atomicPages=true to the url"
   return undefined

@@ -52,6 +52,7 @@ const known = {
   // The options of the engine, for `DISTRI_ENGINE` and the commands, which take only a URL.
   pooled: boolean,
   atomicPages: boolean,
+  durableStorage: boolean,
   resident: [anyText],
   history: [anyText],
   startTimeout: [anyText]

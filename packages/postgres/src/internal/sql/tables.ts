@@ -219,6 +219,20 @@ const define = ([signature, body]: readonly [string, string]) => {
     as $$ #variable_conflict use_column\n${checked} $$`
 }
 
+/**
+ * Removes the check of `fsync` from the write lock, or restores it, as the option `durableStorage` says (PG113). Nodes
+ * of every release can use both versions. It needs the owner of the functions only if the option has changed.
+ */
+export const setFsyncCheck = (isChecked: boolean) => {
+  const [signature, body] = lock
+  const fsync = "current_setting('fsync')"
+  return `do $do$ begin
+    perform pg_advisory_xact_lock('commits'::regclass::oid::int, 1);
+    if (select prosrc like '%fsync''), %' from pg_proc where oid = 'lock_2'::regproc) <> ${isChecked} then
+      ${define([signature, isChecked ? body : body.replaceAll(fsync, "'on'")])};
+    end if; end $do$`
+}
+
 /** Each has the number of its format behind this, as in `lock_2`. */
 export const functionNames = ["lock", "since", "history", "recall", "read", "write", "prune"]
 
