@@ -62,6 +62,8 @@ it("[PG107] compose.postgres.yaml gives its node the URL in .env, or else its ow
   assert.strictEqual(app.environment.DISTRI_ENGINE, `\${DISTRI_ENGINE:-${url}}`)
   assert.notProperty(app.environment, "DISTRI_DATA")
   const guide = Deployments.templateFile("DEPLOYING.md")
+  assert.include(guide, `--env DISTRI_KEY=${app.environment.DISTRI_KEY} `)
+  assert.notMatch(guide, /compose exec.*engine move/)
   assert.include(guide, `engine move --to "${url.replace(POSTGRES_PASSWORD, "$password")}" `)
 })
 
