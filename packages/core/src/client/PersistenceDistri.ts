@@ -139,12 +139,14 @@ const partBytes = 256 * 1024
 /** Returns why the value is not stored, if it is not. */
 const write = Effect.fnUntraced(
   function* (table: Table.Table, id: string, value: object, ttl = Duration.infinity) {
+    const bytesMax = (yield* table.bytesMax) / 4
     const json = yield* Effect.try({
-      try: () => JsonMarks.stringify(value),
+      try: () =>
+        JsonMarks.lengthAtLeast(value) > bytesMax ? undefined : JsonMarks.stringify(value),
       catch: (e) => e as Error
     })
-    const bytes = new TextEncoder().encode(json)
-    if (bytes.length > (yield* table.bytesMax) / 4)
+    const bytes = new TextEncoder().encode(json ?? "")
+    if (json === undefined || bytes.length > bytesMax)
       return `it takes more than a quarter of bytesMax; raise that option of ${place}`
     const nowMs = yield* Clock.currentTimeMillis
     const stamp = Table.stamp(nowMs, nowMs + Duration.toMillis(ttl))

@@ -15,6 +15,7 @@ import type * as Service from "../rpc/Service.ts"
 import { makePayloadDecoder } from "./callInput.ts"
 import { checkedCodecsOf } from "./checkedCodecs.ts"
 import type { Body, Outcome } from "./messages.ts"
+import { encoderWithin } from "./resultSize.ts"
 
 const mebibyte = 2 ** 20
 
@@ -31,19 +32,23 @@ export const makeEncodedHandler = (
   const invoke = makeInvoke(service, withoutWrappers(service, registration))
   const checkLoss = makeLossCheck(parts.success)
   const checkErrorLoss = makeLossCheck(parts.error)
-  const checkItemLoss = makeLossCheck(Schema.Array(parts.output ?? Schema.Never))
+  const itemsSchema = Schema.Array(parts.output ?? Schema.Never)
+  const checkItemLoss = makeLossCheck(itemsSchema)
+  const encode = encoderWithin(parts.success, success, bytesMax)
+  const encodeError = encoderWithin(parts.error, failure, bytesMax)
+  const encodeItems = output && encoderWithin(itemsSchema, output, bytesMax)
   const orViolation = (schema: "success" | "error", value: unknown) =>
     Effect.catch((issue: unknown) => Effect.die(toSchemaViolation(service, schema, value)(issue)))
 
-  const withinLimit = (bytes: Uint8Array) => {
-    if (bytes.length <= bytesMax) return bytes
-    const reason = `its result has ${Math.ceil(bytes.length / mebibyte)} MiB, and the resultLimit of its threads is ${Math.floor(bytesMax / mebibyte)} MiB; stream the result in small parts, or raise that option`
+  const withinLimit = (bytes: ArrayLike<number>) => {
+    if (bytes.length <= bytesMax) return bytes as Uint8Array
+    const reason = `its result has ${Math.ceil(bytes.length / mebibyte)} MiB or more, and the resultLimit of its threads is ${Math.floor(bytesMax / mebibyte)} MiB; stream the result in small parts, or raise that option`
     throw Object.defineProperty(new RangeError(reason), shownToCaller, { value: reason })
   }
 
   const sendParts = (items: ReadonlyArray<unknown>, itemsMax: number): Effect.Effect<unknown> =>
     Effect.forEach(Arr.chunksOf(items, itemsMax), (part) =>
-      Effect.andThen(checkItemLoss(part), output!.encode(part)).pipe(
+      Effect.andThen(checkItemLoss(part), encodeItems!(part)).pipe(
         orViolation("success", part[0]),
         Effect.flatMap((bytes) =>
           bytes.length > bytesMax && part.length > 1
@@ -64,12 +69,12 @@ export const makeEncodedHandler = (
   return (body) =>
     Effect.matchEffect(withoutSlip(service, "the handler", run(body)), {
       onSuccess: (value) =>
-        Effect.andThen(checkLoss(value), success.encode(value)).pipe(
+        Effect.andThen(checkLoss(value), encode(value)).pipe(
           orViolation("success", value),
           Effect.map((bytes): Outcome => ({ _tag: "Succeeded", bytes: withinLimit(bytes) }))
         ),
       onFailure: (error) =>
-        Effect.andThen(checkErrorLoss(error), failure.encode(error)).pipe(
+        Effect.andThen(checkErrorLoss(error), encodeError(error)).pipe(
           orViolation("error", error),
           Effect.map((bytes): Outcome => ({ _tag: "Failed", bytes: withinLimit(bytes) }))
         )

@@ -219,6 +219,9 @@ onPostgres(long(test))(
     ])
     yield* store.set("t9", { text: "x".repeat(25_000) }, undefined)
     assert.isUndefined(yield* store.get("t9"))
+    // Its JSON would be longer than any string.
+    yield* store.set("a8", Array(600).fill("x".repeat(1e6)), undefined)
+    assert.isUndefined(yield* store.get("a8"))
 
     // A process that names no bound keeps the stored ones, and one that names a bound changes it.
     yield* (yield* cacheOn(cloud)).get("a")

@@ -115,7 +115,12 @@ const checks: Record<string, Check> = {
     client
   }) {
     const { message } = yield* Effect.flip(client.call(Handlers.Zeros, 17e6, patiently))
-    assert.include(message, "its result has 17 MiB, and the resultLimit of its threads is 16 MiB")
+    assert.include(
+      message,
+      "its result has 17 MiB or more, and the resultLimit of its threads is 16 MiB"
+    )
+    const unencoded = yield* Effect.flip(client.call(Handlers.Copies, 200, patiently))
+    assert.include(unencoded.message, "its result has 191 MiB or more")
     assert.equal(yield* Stream.runCount(client.stream(Handlers.Parts, 17, patiently)), 17)
   }),
   "[TH1] a redirect": Effect.fnUntraced(function* ({ client }) {

@@ -26,6 +26,11 @@ export class Reverse extends Service.make("Reverse", {
 }) {}
 const sized = { payload: Schema.Int, success: Schema.Uint8Array }
 export class Zeros extends Service.make("Zeros", sized) {}
+/** As many strings of 2 MB in UTF-8 as its payload says. They share their memory. */
+export class Copies extends Service.make("Copies", {
+  ...sized,
+  success: Schema.Array(Schema.String)
+}) {}
 /** One chunk with as many items of 1 MB as its payload says. */
 export class Parts extends Service.make("Parts", { ...sized, stream: true }) {}
 /** Counts up to its payload, and then fails if that is odd. */
@@ -121,6 +126,7 @@ const handlers = Layer.mergeAll(
   act,
   Halve.toLayer(halve),
   Zeros.toLayer((length) => Effect.succeed(new Uint8Array(length))),
+  Copies.toLayer((length) => Effect.succeed(Array(length).fill("é".repeat(1e6)))),
   Parts.toLayer((length) => Stream.fromArray(Array.from({ length }, () => new Uint8Array(1e6)))),
   Reverse.toLayer((bytes) => Effect.succeed(bytes.toReversed())),
   Count.toLayer((to) =>
@@ -139,7 +145,7 @@ const handlers = Layer.mergeAll(
   )
 )
 
-export const services = [Act, Count, Describe, Halve, Parts, Reverse, Zeros]
+export const services = [Act, Copies, Count, Describe, Halve, Parts, Reverse, Zeros]
 const options = { threads: 1, memoryLimit: "128 MiB", resultLimit: "16 MiB" } as const
 export const pools = {
   process: Threads.layer(import.meta.url, services, handlers, options),
