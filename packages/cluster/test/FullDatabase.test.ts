@@ -2,6 +2,7 @@
 import { Client, Collection, db, ListJobs, SummarizeWork } from "@distri/core"
 import { assert } from "@effect/vitest"
 import { Duration, Effect, Latch, Layer, Schema } from "effect"
+import { Activity } from "effect/workflow"
 import { simulated } from "../../harness/simulated.ts"
 import { checkpoint, CronJob, Queue, transact } from "../src/index.ts"
 import { eventually } from "./cloud.ts"
@@ -13,6 +14,8 @@ class Twice extends Queue.make("twice", Schema.String, { maxAttempts: 2 }) {}
 
 const ballast = { _id: "ballast", text: "x".repeat(100_000) }
 const addNote = db(Notes).add({ text: "later" })
+const asStep = (write: Effect.Effect<unknown, unknown>) =>
+  Activity.make({ name: "fill", execute: Effect.orDie(Effect.asVoid(write)) })
 
 for (const place of [inJob, inWorkflow])
   simulated(`[FL2] in a full database, ${place.name} commits a block that adds no data`, () =>
@@ -21,7 +24,8 @@ for (const place of [inJob, inWorkflow])
       const notes = (yield* run(Client)).collection(Notes)
       const counts: Array<number> = []
       const count = transact("count", () => db(Notes).count(), { success: Schema.Int })
-      const work = Effect.andThen(notes.add(ballast), count)
+      const fill = Effect.orDie(Effect.asVoid(notes.add(ballast)))
+      const work = Effect.andThen(place === inJob ? fill : asStep(fill), count)
       yield* deploy(place.layer(Effect.map(work, (each) => counts.push(each))))
       yield* run(place.start)
       yield* eventually(Effect.void, () => counts.length > 0)
@@ -173,10 +177,12 @@ simulated("[FL2] a workflow without an end leaves half of the reserve for sign-i
       transact(`count ${++steps}`, () => db(Notes).count(), { success: Schema.Int })
     )
     const fill = collection(Notes).add({ ...ballast, text: "x".repeat(97_000) })
-    yield* deploy(inWorkflow.layer(Effect.andThen(fill, Effect.replicateEffect(count, 300))))
+    yield* deploy(
+      inWorkflow.layer(Effect.andThen(asStep(fill), Effect.replicateEffect(count, 300)))
+    )
     yield* run(inWorkflow.start)
     yield* Effect.sleep("10 seconds")
-    assert.isBelow(steps, 300)
+    assert.isTrue(steps > 1 && steps < 300, `${steps} steps`)
     yield* sessions.add({ text: "a" })
   })
 )

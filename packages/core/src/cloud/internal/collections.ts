@@ -50,7 +50,10 @@ export const createCollections = Effect.fnUntraced(function* (
   )
   // A move refuses new collections and indexes.
   if (!hasCaughtUp || WriteHold.isHeld(host)) {
-    const release = host.throttle!.hold([declared].flat().map(({ collection }) => collection))
+    // During the move, a write gets that refusal instead.
+    const release = host.throttle!.hold(
+      (name) => host.references.listed.has(name) && !WriteHold.isHeld(host)
+    )
     return void (yield* Effect.forkScoped(Effect.map(isInForce.await, release)))
   }
   const stage = creationStage(host.documents)

@@ -39,12 +39,14 @@ export const make = (clock: Clock.Clock) => {
       )
     )
   }
-  let held: { readonly collections: ReadonlySet<string>; readonly end: Latch.Latch } | undefined
+  let held:
+    | { readonly covers: (collection: string) => boolean; readonly end: Latch.Latch }
+    | undefined
   const isHeld = (operation: Operation): boolean => {
     if (operation._tag === "Batch") return operation.operations.some(isHeld)
     if (operation._tag === "CommitMutations")
       return operation.mutations.some(({ batch }) => isHeld(batch))
-    return /Documents?$/.test(operation._tag) && held!.collections.has(Object(operation).collection)
+    return /Documents?$/.test(operation._tag) && held!.covers(Object(operation).collection)
   }
   const waitOf = (operation: Operation, timeoutMs: number) =>
     held && isHeld(operation)
@@ -54,9 +56,9 @@ export const make = (clock: Clock.Clock) => {
         }).pipe(Effect.provideService(Clock.Clock, clock))
       : delayOf(operation, timeoutMs)
   /** Returns the function that ends the hold. */
-  const hold = (collections: ReadonlyArray<string>) => {
+  const hold = (covers: (collection: string) => boolean) => {
     const end = Latch.makeUnsafe()
-    held = { collections: new Set(collections), end }
+    held = { covers, end }
     return () => {
       held = undefined
       end.openUnsafe()
