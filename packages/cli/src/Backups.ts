@@ -181,7 +181,7 @@ export const restore = Command.make(
         }
         if (fields.length > 0)
           return yield* Effect.provide(
-            skipTriggers(Fields.restore(selected[0]!, fields, how), how),
+            skipTriggers(Fields.restore(collections, selected[0]!, fields, how), how),
             clientLayer
           )
         return yield* Effect.provide(

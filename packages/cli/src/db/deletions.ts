@@ -31,12 +31,14 @@ const nameOf = (collection: string, id: string) => `${collection} ${id}`
 
 /**
  * `isRewritten` tells the documents that the same command replaces, and that no longer refer to the deleted ones after
- * that. `mustWait` tells the deletes that would reach one before.
+ * that. `mustWait` tells the deletes that would reach one before. To clear a reference counts only in the collections
+ * `firing`. In the order of `rankOf`, a document comes before those that it refers to.
  */
 export const follow = Effect.fnUntraced(function* (
   checked: Checked,
   roots: ReadonlyArray<{ readonly collection: string; readonly ids: ReadonlyArray<string> }>,
-  isRewritten: (collection: string, id: string) => boolean = () => false
+  isRewritten: (collection: string, id: string) => boolean = () => false,
+  firing: ReadonlyArray<string> = []
 ) {
   const references = yield* fetchReferences
   const progress = yield* Progress.counter("following", undefined)
@@ -54,7 +56,8 @@ export const follow = Effect.fnUntraced(function* (
       for (const chunk of Arr.chunksOf(ids, idsAtOnce)) {
         for (const { id, targets } of yield* findReferrers(checked, reference, chunk)) {
           const name = nameOf(from, id)
-          if (onDelete !== "clear") targetsOf.set(name, targets.concat(targetsOf.get(name) ?? []))
+          const clearsFreely = onDelete === "clear" && !firing.includes(from)
+          if (!clearsFreely) targetsOf.set(name, targets.concat(targetsOf.get(name) ?? []))
           if (isRewritten(from, id)) waiting.add(name)
           if (waiting.has(name) || deleted.has(name)) continue
           reached.get(reference)!.add(id)
@@ -73,12 +76,26 @@ export const follow = Effect.fnUntraced(function* (
       (id) => reference.onDelete === "cascade" || !deleted.has(nameOf(reference.from, id))
     )
   })).filter(({ ids }) => ids.length > 0)
+  const ranks = rank(targetsOf)
   return {
     consequences,
+    rankOf: (collection: string, id: string) => ranks.get(nameOf(collection, id)) ?? ranks.size,
     isDeleted: (collection: string, id: string) => deleted.has(nameOf(collection, id)),
     mustWait: (collection: string, id: string) => waiting.has(nameOf(collection, id))
   }
 }, Effect.scoped)
+
+/** Kahn's topological sort. What has no target, or is in a circle, may have no rank. */
+const rank = (targetsOf: ReadonlyMap<string, ReadonlyArray<string>>) => {
+  const referrers = new Map<string, number>()
+  const count = (name: string, step: number) =>
+    referrers.set(name, (referrers.get(name) ?? 0) + step).get(name)
+  for (const target of [...targetsOf.values()].flat()) count(target, 1)
+  const order = [...targetsOf.keys()].filter((name) => !referrers.has(name))
+  for (const name of order)
+    for (const target of targetsOf.get(name) ?? []) if (count(target, -1) === 0) order.push(target)
+  return new Map(order.map((name, at) => [name, at]))
+}
 
 const findReferrers = Effect.fnUntraced(function* (
   checked: Checked,

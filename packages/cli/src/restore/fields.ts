@@ -24,12 +24,14 @@ import { failCommand } from "../Program.ts"
 import * as Progress from "../Progress.ts"
 import { grantsAccess } from "./access.ts"
 import type * as Filtered from "./filtered.ts"
-import type { Source } from "./plan.ts"
+import { changesOf, emptyPlan, type Source } from "./plan.ts"
 import * as Preview from "./preview.ts"
+import * as Triggered from "./triggered.ts"
 
 type Options = Omit<Filtered.Options, "drop" | "keeps">
 
 export const restore = Effect.fnUntraced(function* (
+  backup: ReadonlyArray<Source>,
   stored: Source,
   fields: ReadonlyArray<string>,
   options: Options
@@ -47,6 +49,12 @@ export const restore = Effect.fnUntraced(function* (
   yield* show(name, plan)
   const total = plan.changed.size
   if (total === 0) return yield* note("there is nothing to change")
+  const { checked } = target
+  yield* Triggered.examineFields(
+    { ...(yield* Triggered.list(checked)), backup, checked, references: [] },
+    changesOf({ ...emptyPlan(source), changed: plan.changed }, { drop: false, keeps: false }),
+    paths.map(([field]) => field!)
+  )
 
   const documents = Stream.filter(source.documents, ({ _id }) => plan.changed.has(_id))
   const written = Stream.map(

@@ -1,6 +1,6 @@
 /** `distri restore --filter`: shows what would change in a running cloud, and with `--yes` changes it (BK19). */
 import { Backup, Client } from "@distri/core"
-import { editByFilter } from "@distri/core/client/bulkEditing"
+import { beginDryRun, editByFilter, inBatches } from "@distri/core/client/bulkEditing"
 import { compile } from "@distri/store/filter/compile"
 import * as Filter from "@distri/store/filter/Filter"
 import type { Document, Fields } from "@distri/store/value/Value"
@@ -11,7 +11,7 @@ import { readObject } from "../db/Arguments.ts"
 import type { Opened } from "../backupFile.ts"
 import { listReferences } from "../db/Cascades.ts"
 import { announce } from "../db/checks.ts"
-import { type Checked, listChecked } from "../db/dataPath.ts"
+import { type Checked, explainRefusal, listChecked } from "../db/dataPath.ts"
 import * as Deletions from "../db/deletions.ts"
 import { checkWriter } from "../db/filterChecks.ts"
 import { noteHints } from "../operator/Operator.ts"
@@ -85,21 +85,25 @@ export const restore = Effect.fnUntraced(function* (
     return yield* failCommand(
       `no document of ${selected.length === 1 ? selected[0]!.name : "the backup"} matches the filter; check the field's name, or take an earlier backup`
     )
-  const { consequences, isDeleted, mustWait } = yield* Deletions.follow(
+  const { consequences, isDeleted, mustWait, rankOf } = yield* Deletions.follow(
     checked,
     concerned.map(({ remove, source }) => ({ collection: source.name, ids: [...remove] })),
-    (name, id) => concerned.some(({ replace, source }) => source.name === name && replace.has(id))
+    (name, id) => concerned.some(({ replace, source }) => source.name === name && replace.has(id)),
+    firing
   )
+  // Referrers go first. The leader would finish a large cascade among them, and spare nothing from its triggers.
+  const doomed = concerned.toReversed().map(({ remove, source: { name } }) => ({
+    collection: name,
+    ids: [...remove].toSorted((a, b) => rankOf(name, a) - rankOf(name, b))
+  }))
   const shown = yield* show(concerned, consequences)
-  const schedules = yield* Schedules.prepare(
-    backup,
-    (...it) => Plan.restores(wanted, ...it),
-    options
-  )
+  const isRestored = (name: unknown, id: string) => Plan.restores(wanted, name, id)
+  const schedules = yield* Schedules.prepare(backup, isRestored, options)
   const total = shown + schedules.count
   if (total === 0) return yield* note("there is nothing to change")
   yield* Effect.forEach(consequences, (each) => refuseLoss(stored, checked, each))
   if (options.restoreAccess && checked.has(members)) yield* checkOwners(concerned, isDeleted)
+  if (firing.length > 0) yield* tryDeletes(client, checked, doomed)
   const load = yield* prepareLoad(
     checked,
     concerned,
@@ -112,11 +116,11 @@ export const restore = Effect.fnUntraced(function* (
     const onProgress = yield* Progress.counter("restoring", direct)
     const deleting = { checked, filter: options.filter, onProgress }
     // Most deletes go first, since such a document may have a unique key of the backup's.
-    yield* deleteNewer(concerned, deleting, (name, id) => !mustWait(name, id))
+    yield* deleteNewer(doomed, deleting, (name, id) => !mustWait(name, id))
     // The triggers of a large cascade may write what is replaced next.
     if (firing.length > 0) yield* Whole.requireNoCascade
     yield* load(onProgress)
-    yield* deleteNewer(concerned, deleting, mustWait)
+    yield* deleteNewer(doomed, deleting, mustWait)
     yield* schedules.write
   }).pipe(Effect.provideService(Client, client), Effect.scoped)
   yield* note(`changed ${plural(total, "document")}`)
@@ -260,8 +264,8 @@ const prepareLoad = Effect.fnUntraced(function* (
     "BackupError",
     ({ issue }) => failCommand(issue)
   )
-  const target = yield* Whole.prepare(checked, collections, "replace", isDropped)
   const sources = (yield* Whole.withDefinitions(collections)).map(Whole.withFilesChecked)
+  const target = yield* Whole.prepare(checked, sources, "replace", isDropped)
   return (onProgress: OnProgress) =>
     Backup.restore(target, sources, { onConflict: "replace", onProgress }).pipe(
       Effect.catchTag("AddAllFailed", ({ reason }) => incomplete(reason))
@@ -273,16 +277,38 @@ const incomplete = ({ message }: { readonly message: string }) =>
     `the restore is incomplete: ${message.replace(", or drop the collection first", "")}\nfix that, then repeat the command`
   )
 
+type Doomed = ReadonlyArray<{ readonly collection: string; readonly ids: ReadonlyArray<string> }>
+
+/** A trigger may refuse a delete. `refuseLoss` has checked the references, which a dry run may still find in place. */
+const tryDeletes = Effect.fnUntraced(function* (
+  client: Client["Service"],
+  checked: Checked,
+  all: Doomed
+) {
+  const send = beginDryRun(client)
+  for (const { collection, ids } of all.filter((each) => checked.has(each.collection)))
+    yield* inBatches(ids, ($in) =>
+      send({ _tag: "DeleteDocuments", collection, filter: { _id: { $in } }, isOfRestore: true })
+    ).pipe(
+      Stream.runDrain,
+      Effect.catchTag("EditRefused", ({ reason }) =>
+        reason._tag === "ConditionFailed"
+          ? Effect.void
+          : failCommand(explainRefusal(reason, undefined, "does"))
+      )
+    )
+})
+
 const deleteNewer = Effect.fnUntraced(function* (
-  all: ReadonlyArray<Changes>,
+  all: Doomed,
   { checked, filter, onProgress }: { checked: Checked; filter: Fields; onProgress: OnProgress },
   isDue: (collection: string, id: string) => boolean
 ) {
   const client = yield* Client
-  for (const { remove, source } of all.toReversed()) {
-    const edit = { _tag: "DeleteDocuments", collection: source.name, filter } as const
-    const ids = [...remove].filter((id) => isDue(source.name, id))
-    if (checked.has(source.name))
+  for (const { collection, ids: doomed } of all) {
+    const edit = { _tag: "DeleteDocuments", collection, filter } as const
+    const ids = doomed.filter((id) => isDue(collection, id))
+    if (checked.has(collection))
       yield* editByFilter(client, { ...edit, isOfRestore: true }, ids, false).pipe(
         Stream.runForEach(({ matched }) => onProgress(matched)),
         Effect.catchTag("EditRefused", incomplete)

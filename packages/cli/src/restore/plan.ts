@@ -94,7 +94,7 @@ export const emptyPlan = (source: Source): Plan => ({
   dangling: new Map()
 })
 
-const stored = (collection: string, filter: Fields) =>
+export const stored = (collection: string, filter: Fields) =>
   streamDocuments({ collection, filter }, Infinity, {}).pipe(
     Stream.catchTag("CollectionNotFound", () => Stream.empty)
   )

@@ -1,14 +1,22 @@
 /** Brings back the schedules that the restored documents own in the backup (BK35). */
 import { Client, SteerSchedule, SummarizeWork } from "@distri/core"
-import { isOffered } from "@distri/core/client/editing"
-import { RestoreSchedules } from "@distri/core/cloud/RestoreServices"
+import { ifAvailable, isOffered } from "@distri/core/client/editing"
+import { OwnsSchedules, RestoreSchedules } from "@distri/core/cloud/RestoreServices"
+import { toBatches } from "@distri/core/database/caller/BulkLoad"
+import { ReplacePlan } from "@distri/core/database/caller/internal/replacePlan"
+import { batchMax } from "@distri/store/command/Limits"
+import { equals } from "@distri/store/value/Compare"
 import * as Packed from "@distri/store/value/Packed"
+import type { Document } from "@distri/store/value/Value"
+import * as Arr from "effect/Array"
+import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import type { Opened } from "../backupFile.ts"
 import { note, plural } from "../Output.ts"
 import { failCommand } from "../Program.ts"
-import { inRequests } from "./upgrading.ts"
+import * as Plan from "./plan.ts"
+import { inRequests, none } from "./upgrading.ts"
 
 /** Counts the changes, and returns the effect that makes them. That must follow the owners, or runners delete them again. */
 export const prepare = Effect.fnUntraced(function* (
@@ -57,4 +65,32 @@ export const prepare = Effect.fnUntraced(function* (
     })
   )
   return { count, write }
+})
+
+/** A swap of unique keys that takes several batches leaves a document absent, so a runner would delete its schedules. */
+export const refuseSwaps = Effect.fnUntraced(function* ({
+  definition,
+  documents,
+  name
+}: Plan.Source) {
+  const client = yield* Client
+  const indexes = definition.indexes?.filter(({ unique }) => unique) ?? []
+  const owns = (owners: { readonly ids?: ReadonlyArray<string> }) =>
+    ifAvailable(client, OwnsSchedules, client.call(OwnsSchedules, { collection: name, ...owners }))
+  if (indexes.length === 0 || !(yield* owns({}))) return
+  const plan = new ReplacePlan(name, { indexes }, yield* Clock.currentTimeMillis)
+  const stored: Array<Document> = []
+  yield* Plan.forEachWithCurrent({ upgrade: none }, name, documents, (document, current) => {
+    if (current && !equals(current, document) && !plan.want(document, 0)) stored.push(current)
+  })
+  for (const each of stored) plan.have(each)
+  for (const group of plan.groups()) {
+    if (toBatches(group).length === 1) continue
+    const all = group.flatMap(({ operation }) => ("id" in operation ? operation.id : []))
+    for (const ids of Arr.chunksOf(all, batchMax))
+      if (yield* owns({ ids }))
+        return yield* failCommand(
+          `"${all[0]}" of ${name} swaps a unique key with more documents than fit into one write, which could delete their schedules, so nothing was restored; first give it an unused key with "distri db update"`
+        )
+  }
 })

@@ -3,19 +3,22 @@
  *
  * The backup has what triggers had derived within the restored part, so their writes to it are skipped. Their other
  * writes keep the rest in step. A document is an exception if it also depends on a change that stays, as a count does
- * on a newer reply. A program does not declare what a trigger writes, so dry runs that undo those changes find it out.
+ * on a newer reply. A program does not declare what a trigger writes, so dry runs find it out: one undoes
+ * those changes, and another replays them to the triggers.
  */
 import { Client } from "@distri/core"
 import { isOffered } from "@distri/core/client/editing"
 import { listTriggers } from "@distri/core/client/triggers"
-import { type BulkEdit, EditDocuments } from "@distri/core/cloud/BulkEditServices"
+import { type BulkEdit, EditDocuments, type Load } from "@distri/core/cloud/BulkEditServices"
 import type { ReferenceInfo } from "@distri/core/cloud/DataServices"
 import {
   changedFields,
   type Place,
+  type Replay,
   RestoreDocuments,
   type TriggerWrite
 } from "@distri/core/cloud/RestoreServices"
+import { upsertOf } from "@distri/core/database/caller/internal/replacePlan"
 import { batchMax } from "@distri/store/command/Limits"
 import * as Packed from "@distri/store/value/Packed"
 import type { Document, Value } from "@distri/store/value/Value"
@@ -52,23 +55,55 @@ interface Request {
 /** Returns `wanted` without the documents that are left to the triggers, and the client that must write it. */
 export const examine = Effect.fnUntraced(function* (request: Request, wanted: Part) {
   const client = yield* Client
-  const { checked, firing } = request
-  if (firing.length === 0 || !wanted.some(({ source }) => checked.has(source.name)))
-    return { client, part: wanted }
-  if (!(yield* isOffered(client, RestoreDocuments)))
-    return yield* failCommand(
-      "nodes of an earlier release cannot hold back their triggers, so nothing was restored; upgrade them first"
-    )
+  if (!(yield* isConcerned(request, wanted))) return { client, part: wanted }
   const upgrade = yield* Upgrading.make
   const derived = yield* findDerived(request, upgrade, wanted)
   const part = yield* Effect.forEach(wanted, (changes) =>
-    withoutDerived(upgrade, changes, derived.get(changes.source.name) ?? new Map())
+    withoutDerived(upgrade, changes, derived.get(changes.source.name)!)
   )
-  return { client: sparing(client, part, findSealed(part, request.references)), part }
+  const sealed = findSealed(part, request.references)
+  for (const changes of part.filter(({ source }) => request.firing.includes(source.name))) {
+    yield* refuseCleared(part, changes)
+    yield* refuseAppended(request, part, sealed, changes)
+  }
+  return { client: sparing(client, part, sealed), part }
 })
 
-/** By id: the fields that depend on changes which stay, and the collection of one such change. */
-type Derived = Map<string, { readonly fields: ReadonlyArray<string>; readonly cause: string }>
+/** Fails if `--field` would overwrite one of these top-level `fields` that depends on a change that stays. */
+export const examineFields = Effect.fnUntraced(function* (
+  request: Request,
+  changes: Plan.Changes,
+  fields: ReadonlyArray<string>
+) {
+  if (!(yield* isConcerned(request, [changes]))) return
+  const { name } = changes.source
+  const derived = yield* findDerived(request, yield* Upgrading.make, [changes])
+  for (const [id, { cause, kept, lasting }] of derived.get(name)!)
+    for (const field of Arr.intersection([...(kept ?? []), ...lasting], fields))
+      return yield* failCommand(
+        `triggers derive ${field} of "${id}" of ${name} from changes in ${cause} that would stay, so nothing was restored; leave that document out with --filter, or recompute the field`
+      )
+})
+
+const isConcerned = Effect.fnUntraced(function* ({ checked, firing }: Request, part: Part) {
+  if (firing.length === 0 || !part.some(({ source }) => checked.has(source.name))) return false
+  if (yield* isOffered(yield* Client, RestoreDocuments)) return true
+  return yield* failCommand(
+    "nodes of an earlier release cannot hold back their triggers, so nothing was restored; upgrade them first"
+  )
+})
+
+/** How a document depends on changes which stay. */
+interface Dependency {
+  /** The collection of one such change. */
+  cause: string
+  /** The fields that an undo changes, so that the triggers can keep them right. */
+  kept?: ReadonlyArray<string>
+  /** The fields that only a replay writes, as for a trigger that ignores deletes, or if the undo is refused. */
+  lasting: ReadonlyArray<string>
+}
+
+type Derived = Map<string, Dependency>
 
 const findDerived = Effect.fnUntraced(function* (
   { backup, checked, firing }: Request,
@@ -76,13 +111,7 @@ const findDerived = Effect.fnUntraced(function* (
   part: Part
 ) {
   const found = new Map<string, Derived>(part.map(({ source }) => [source.name, new Map()]))
-  const awaited = [...checked]
   for (const name of firing) {
-    const note = ({ collection, fields, id, isDeleted }: TriggerWrite) => {
-      if (!id || !(isDeleted || fields.length > 0) || !Plan.restores(part, collection, id)) return
-      const derived = found.get(collection)!
-      derived.set(id, { fields: Arr.union(derived.get(id)?.fields ?? [], fields), cause: name })
-    }
     const absent = { name, definition: {}, count: 0, documents: Stream.empty }
     const { newer, same, source } = yield* Plan.ofAll(
       checked,
@@ -90,54 +119,156 @@ const findDerived = Effect.fnUntraced(function* (
       backup.find((each) => each.name === name) ?? absent
     )
     const stays = (id: string) => !same.has(id) && !Plan.restores(part, name, id)
-    yield* probeAll(Stream.fromIterable([...newer].filter(stays)), note, ($in) => ({
-      _tag: "DeleteDocuments",
-      collection: name,
-      filter: { _id: { $in } },
-      isOfRestore: true
-    }))
+    const update = ({ collection, id }: TriggerWrite, change: (it: Dependency) => void) => {
+      if (!id || !Plan.restores(part, collection, id)) return
+      const derived = found.get(collection)!
+      if (!derived.has(id)) derived.set(id, { cause: name, lasting: [] })
+      change(derived.get(id)!)
+    }
     const earlier = Stream.filter(source.documents, ({ _id }) => stays(_id))
-    yield* probeAll(earlier, note, (documents: ReadonlyArray<Document>) => ({
-      _tag: "Load",
-      collection: name,
-      operations: documents.map((replace) => ({
-        _tag: "UpdateDocument",
-        collection: name,
-        id: replace._id,
-        replace,
-        upsert: true
-      })),
-      origin: "backup",
-      onConflict: "replace",
-      awaited
-    }))
+    yield* trace(checked, name, [...newer].filter(stays), earlier, (undone, replayed) => {
+      const written = Arr.groupBy(undone, ({ collection, id }) => `${collection}/${id}`)
+      for (const write of undone.filter(({ fields, isDeleted }) => isDeleted || fields.length > 0))
+        update(write, (it) => (it.kept = Arr.union(it.kept ?? [], write.fields)))
+      for (const write of replayed) {
+        const alike = written[`${write.collection}/${write.id}`] ?? []
+        const fields = Arr.difference(
+          write.named,
+          alike.flatMap((it) => [...it.named, ...it.fields])
+        )
+        update(write, (it) => (it.lasting = Arr.union(it.lasting, fields)))
+      }
+    })
   }
   return found
 })
 
+type Writes = ReadonlyArray<TriggerWrite>
+
+/** For each batch of changes since the backup, visits what triggers write when it is undone, and when it is replayed. */
+const trace = Effect.fnUntraced(function* <E>(
+  checked: Checked,
+  collection: string,
+  newer: Iterable<string>,
+  earlier: Stream.Stream<Document, E>,
+  visit: (undone: Writes, replayed: Writes) => void
+) {
+  for (const ids of Arr.chunksOf(newer, batchMax))
+    visit(
+      yield* probe(ids, ($in) => ({
+        _tag: "DeleteDocuments",
+        collection,
+        filter: { _id: { $in } },
+        isOfRestore: true
+      })),
+      yield* replay(
+        collection,
+        ids.map((id) => ({ id }))
+      )
+    )
+  const toLoad = (documents: ReadonlyArray<Document>): BulkEdit => ({
+    _tag: "Load",
+    collection,
+    operations: documents.map((each) => upsertOf(collection, each) as Load["operations"][number]),
+    origin: "backup",
+    onConflict: "replace",
+    awaited: [...checked]
+  })
+  yield* Stream.runForEach(Stream.grouped(earlier, batchMax), (batch) => {
+    const changes = batch.map((before) => ({ id: before._id, before }))
+    return Effect.zipWith(probe(batch, toLoad), replay(collection, changes), visit)
+  })
+})
+
+const replay = (collection: string, all: Replay["changes"]) =>
+  probe(all, (changes) => ({ _tag: "Replay", collection, changes }))
+
 const requestMaxBytes = 600 * 1024
 
 /** A refusal hides what the rest of its batch would write, so that batch is halved. */
-const probeAll = Effect.fnUntraced(function* <A, E>(
-  items: Stream.Stream<A, E>,
-  note: (write: TriggerWrite) => void,
-  toEdit: (batch: ReadonlyArray<A>) => BulkEdit
+const probe = Effect.fnUntraced(function* <A>(
+  items: ReadonlyArray<A>,
+  toEdit: (batch: ReadonlyArray<A>) => BulkEdit | Replay
 ) {
   const { call } = yield* Client
-  const probe = Effect.fnUntraced(function* (group: ReadonlyArray<A>) {
-    const batches = [group]
-    for (const batch of batches) {
-      const edit = Packed.encode(toEdit(batch) as Value)
-      if (batch.length === 1 || edit.length < requestMaxBytes) {
-        const request = { edit, mode: "probe", spared: [] } as const
-        const { outcome, written } = yield* call(RestoreDocuments, request, { timeout: "1 minute" })
-        written.forEach(note)
-        if (batch.length === 1 || Result.isSuccess(outcome)) continue
-      }
-      batches.push(...Arr.split(batch, 2))
+  const [batches, all] = [[items], [] as Array<Writes>]
+  for (const batch of batches) {
+    const given = toEdit(batch)
+    const edit = Packed.encode(given as Value)
+    if (batch.length === 1 || edit.length < requestMaxBytes) {
+      const request = {
+        edit,
+        mode: given._tag === "Replay" ? "replay" : "probe",
+        spared: []
+      } as const
+      const { outcome, written } = yield* call(RestoreDocuments, request, { timeout: "1 minute" })
+      all.push(written)
+      if (batch.length === 1 || Result.isSuccess(outcome)) continue
     }
-  })
-  yield* Stream.runForEach(Stream.grouped(items, batchMax), probe)
+    batches.push(...Arr.split(batch, 2))
+  }
+  return all.flat()
+})
+
+/** The backup's derived values assume the references that the restore clears. */
+const refuseCleared = (part: Part, changes: Plan.Changes) => {
+  const { dangling, source } = changes
+  const cleared = (dangling.size > 0 ? source.documents : Stream.empty).pipe(
+    Stream.filter(({ _id }) => Plan.restores(part, source.name, _id)),
+    Stream.map((before) => ({
+      id: before._id,
+      before,
+      after: Plan.withoutDangling(changes, before)
+    })),
+    Stream.filter(({ after, before }) => after !== before)
+  )
+  return Stream.runForEach(
+    Stream.grouped(cleared, batchMax),
+    Effect.fnUntraced(function* (batch) {
+      for (const { collection, id, named } of yield* replay(source.name, batch))
+        if (id && named.length > 0 && Plan.restores(part, collection, id))
+          return yield* failCommand(
+            `triggers derive "${id}" of ${collection} from a reference of ${source.name} that would be cleared, so nothing was restored; first restore the deleted documents of ${Arr.dedupe([...dangling.keys()].map(({ to }) => to)).join(", ")}, which you can delete again afterwards`
+          )
+    })
+  )
+}
+
+/** If the row that a trigger has appended for a change stays, as in a ledger, the row for its undo must not be skipped. */
+const refuseAppended = Effect.fnUntraced(function* (
+  { checked }: Request,
+  part: Part,
+  sealed: ReadonlySet<string>,
+  { missing, remove, replace, source }: Plan.Changes
+) {
+  const keepsRows = new Set(sealed)
+  for (const each of part)
+    if (each.newer.size === each.remove.size && each.below.size === 0)
+      keepsRows.delete(each.source.name)
+  if (keepsRows.size === 0) return
+  const appendedBy = (writes: Writes) =>
+    [...keepsRows].filter((name) => {
+      const own = writes.filter(({ collection }) => collection === name)
+      return own.some(({ id }) => !id) && !own.some(({ id, isDeleted }) => id && isDeleted)
+    })
+  const found: Array<string> = []
+  // Apart, so that the add for one kind of change and that for the undo of another do not pass for a pair.
+  for (const [newer, ids] of [
+    [remove, new Set()],
+    [[], missing],
+    [[], replace]
+  ] as const) {
+    const earlier = Stream.filter(ids.size > 0 ? source.documents : Stream.empty, ({ _id }) =>
+      ids.has(_id)
+    )
+    yield* trace(checked, source.name, newer, earlier, (undone, replayed) =>
+      found.push(...Arr.intersection(appendedBy(undone), appendedBy(replayed)))
+    )
+  }
+  for (const name of found)
+    return yield* failCommand(
+      `triggers have added documents to ${name} for the changes in ${source.name} that this would undo, and those would stay, so nothing was restored; restore both collections with --filter and --drop, or each with a command of its own, ${name} first`
+    )
 })
 
 /** The triggers can keep a document right only if it exists, and nothing else in it is to be restored. */
@@ -148,20 +279,25 @@ const withoutDerived = Effect.fnUntraced(function* (
 ) {
   if (derived.size === 0) return changes
   const { missing, remove, source } = changes
-  const conflicts = [...derived.keys()].filter((id) => missing.has(id) || remove.has(id))
+  const idsWith = (holds: (it: Dependency) => unknown) =>
+    [...derived.keys()].filter((id) => holds(derived.get(id)!))
+  const left = new Set(idsWith(({ kept }) => kept))
+  const conflicts = idsWith(({ kept, lasting }) => kept || lasting.length > 0).filter(
+    (id) => missing.has(id) || remove.has(id)
+  )
   const documents = Stream.filter(source.documents, ({ _id }) => derived.has(_id))
   yield* Plan.forEachWithCurrent({ upgrade }, source.name, documents, (document, current) => {
-    const { fields } = derived.get(document._id)!
-    if (changedFields(document, current ?? {}).some((field) => !fields.includes(field)))
-      conflicts.push(document._id)
+    const { kept, lasting } = derived.get(document._id)!
+    const isLost = (field: string) => (kept ? !kept.includes(field) : lasting.includes(field))
+    if (changedFields(document, current ?? {}).some(isLost)) conflicts.push(document._id)
   })
   for (const id of conflicts)
     return yield* failCommand(
       `triggers derive "${id}" of ${source.name} from changes in ${derived.get(id)!.cause} that would stay, so nothing was restored; restore those too (with --drop for newer documents), leave that document out with --filter, or restore its other fields with --field`
     )
-  const replace = new Set([...changes.replace].filter((id) => !derived.has(id)))
-  const same = new Set([...changes.same].filter((id) => !derived.has(id)))
-  const changed = new Set([...changes.changed, ...derived.keys()])
+  const replace = new Set([...changes.replace].filter((id) => !left.has(id)))
+  const same = new Set([...changes.same].filter((id) => !left.has(id)))
+  const changed = new Set([...changes.changed, ...left])
   return { ...changes, changed, replace, same, count: missing.size + replace.size + remove.size }
 })
 

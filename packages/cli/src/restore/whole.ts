@@ -5,6 +5,7 @@
 import { Backup, Client } from "@distri/core"
 import { fetchShapes } from "@distri/core/client/editing"
 import { listTriggers, withoutTriggers } from "@distri/core/client/triggers"
+import type { Document } from "@distri/store/value/Value"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import * as Struct from "effect/Struct"
@@ -211,23 +212,53 @@ const compare = Effect.fnUntraced(function* (
   return { hints, rows }
 })
 
-export const prepare = (
+/** Tries the load of collections that have their definitions, and returns its target. */
+export const prepare = Effect.fnUntraced(function* (
   checked: Checked,
   all: Sources,
   onConflict: "fail" | "keep" | "replace",
   isDropped: (collection: string, id: string) => boolean,
   danglingAdvice = ""
-) =>
-  Loading.prepare(
-    checked,
-    all.map(({ documents, name }) => ({
-      name,
-      danglingAdvice,
-      isDropped: (id) => isDropped(name, id),
-      items: Stream.map(documents, (document) => ({ document }))
-    })),
-    { origin: "backup", onConflict }
-  ).pipe(Effect.map(({ documents }) => documents))
+) {
+  const upgrade = checked.size > 0 ? yield* Upgrading.make : Upgrading.none
+  for (const each of all) {
+    const source = { ...each, documents: upgrade(each.name, each.documents) }
+    yield* checkLimits(source, onConflict === "keep", isDropped)
+    if (onConflict === "replace") yield* Schedules.refuseSwaps(source)
+  }
+  const inputs = all.map(({ documents, name }) => ({
+    name,
+    danglingAdvice,
+    isDropped: (id: string) => isDropped(name, id),
+    items: Stream.map(documents, (document) => ({ document }))
+  }))
+  return (yield* Loading.prepare(checked, inputs, { origin: "backup", onConflict })).documents
+})
+
+/** The restored documents and those that stay may exceed a limit only together (BK36). */
+const checkLimits = Effect.fnUntraced(function* (
+  source: Plan.Source,
+  keeps: boolean,
+  isDropped: (collection: string, id: string) => boolean
+) {
+  const { definition, documents, name } = source
+  if ((definition.documentsMax ?? definition.bytesMax) === undefined) return
+  const stored = Plan.stored(name, {}).pipe(
+    Stream.map((found) => found as Document),
+    Stream.filter(({ _id }) => !isDropped(name, _id)),
+    Stream.provideContext(yield* Effect.context<Stream.Services<ReturnType<typeof Plan.stored>>>())
+  )
+  const inTheEnd = Stream.suspend(() => {
+    const seen = new Set<string>()
+    const both = keeps ? Stream.concat(stored, documents) : Stream.concat(documents, stored)
+    return Stream.filter(both, ({ _id }) => seen.size < seen.add(_id).size)
+  })
+  yield* Backup.checkFit(
+    { ...source, definition: Struct.omit(definition, ["documentsMax"]), documents: inTheEnd },
+    definition,
+    `${name}, with the documents that stay,`
+  ).pipe(Effect.catchTag("BackupError", ({ issue }) => failCommand(issue)))
+})
 
 export const withFilesChecked = (source: Plan.Source) => Struct.omit(source, ["mayHaveFiles"])
 

@@ -1,14 +1,16 @@
 // @module-tag long
-import { Collection, Database } from "@distri/core"
+import { Backup, Collection, Database } from "@distri/core"
 import { DistriNode } from "@distri/node"
 import { assert, it } from "@effect/vitest"
-import { Context, Effect, Layer, Logger, Schedule, Schema } from "effect"
+import { Context, Effect, Layer, Logger, Schedule, Schema, Stream } from "effect"
+import { readFileSync } from "node:fs"
 import { ClusterDistri, Queue, transact } from "../../../cluster/src/index.ts"
 import { newFolder } from "../../../harness/newFolder.ts"
 import { startNode } from "../inProcess.ts"
 
 class Monitors extends Collection.make("monitors", {
-  document: Schema.Struct({ _id: Schema.String })
+  document: Schema.Struct({ _id: Schema.String, rank: Schema.optionalKey(Schema.Int) }),
+  indexes: [{ name: "rank", keys: ["rank"], unique: true }]
 }) {}
 class Probes extends Queue.make("probes", Schema.String) {}
 class Plans extends Queue.make("plans", Schema.Struct({ id: Schema.String, days: Schema.Int })) {}
@@ -42,9 +44,11 @@ const start = Effect.gen(function* () {
       until((text) => text.includes(id + days))
     )
   const file = `${yield* newFolder}/backup`
-  yield* node.succeed("db import monitors -", { stdin: "_id\na\nb" })
+  yield* node.succeed("db import monitors -", {
+    stdin: `{"_id":"a","rank":-1}\n{"_id":"b","rank":-2}`
+  })
   yield* Effect.andThen(plan("a", 100), node.succeed(`backup ${file}`))
-  return { ...node, plan, restore: `restore ${file}`, schedules, until }
+  return { ...node, file, plan, restore: `restore ${file}`, schedules, until }
 })
 
 it.live("[BK35] a restore brings back the schedules of its documents", () =>
@@ -83,5 +87,37 @@ it.live("[BK34] with --drop, no document of the backup is ever missing", () =>
     for (const flags of ["--collection monitors", "--all"])
       yield* succeed(`${restore} ${flags} --drop`)
     assert.deepEqual(gone, ["newer"])
+  })
+)
+
+it.live("[BK35] refuses a swap of unique keys during which an owner would be absent", () =>
+  Effect.gen(function* () {
+    const { error, file, plan, restore, schedules, succeed } = yield* start
+    const rotate = (by: number) => {
+      const rows = Array.from({ length: 120 }, (_, at) => ({
+        _id: `m${at}`,
+        rank: (at + by) % 120
+      }))
+      const stdin = rows.map((each) => JSON.stringify(each)).join("\n")
+      return succeed("db import monitors - --on-conflict replace", { stdin })
+    }
+    yield* Effect.all([rotate(0), succeed(`backup ${file} --force`), rotate(1), plan("m7", 200)])
+    for (const flags of ["--drop", "--on-conflict replace", "--filter {} --yes"])
+      assert.match(yield* error(`${restore} --all ${flags}`), /nothing was restored; first give it/)
+    yield* succeed(`db update monitors m0 {"rank":999}`)
+    yield* succeed(`${restore} --all --drop`)
+    assert.equal(yield* schedules, "a100,m7200")
+  })
+)
+
+it.live("[BK35] Backup.restore refuses to leave out schedules, unless it is told to", () =>
+  Effect.gen(function* () {
+    const { context, file } = yield* start
+    const { documents } = Context.get(context, Database)
+    const { collections } = yield* Backup.read(Stream.make(readFileSync(file)))
+    const error = yield* Effect.flip(Backup.restore(documents, collections, { drop: true }))
+    assert.include(error.message, "monitors own schedules")
+    const without = collections.map((each) => ({ ...each, hasSchedules: false }))
+    yield* Backup.restore(documents, without, { drop: true })
   })
 )

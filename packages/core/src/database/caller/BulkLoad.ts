@@ -272,7 +272,8 @@ const pack = (groups: ReadonlyArray<ReadonlyArray<Step>>) => {
   return packed
 }
 
-const toBatches = (steps: ReadonlyArray<Step>) => pack(steps.map((step) => [step]))
+/** @internal */
+export const toBatches = (steps: ReadonlyArray<Step>) => pack(steps.map((step) => [step]))
 
 /** A run is one batch of whole groups, or the batches of a group that is too large for one. */
 const toRuns = (groups: ReadonlyArray<ReadonlyArray<Step>>) => pack(groups).map(toBatches)

@@ -29,6 +29,7 @@ import { digest } from "@distri/store/state/Digest"
 import { keysOf } from "@distri/store/state/IndexKeys"
 import { empty, type State } from "@distri/store/state/State"
 import * as Tree from "@distri/store/tree/Tree"
+import { jsonBytes } from "@distri/store/value/Canonical"
 import { equals } from "@distri/store/value/Compare"
 import { type LogIndex, type LogTime, start } from "@distri/store/value/LogIndex"
 import { normalize } from "@distri/store/value/Normal"
@@ -40,13 +41,14 @@ import { inspectFolder } from "../../log/storage/Recovery.ts"
 import * as Options from "../../Options.ts"
 import * as Sha256 from "../../sha256.ts"
 import { bulkLoad, type LoadOptions, loadOptions, newSwapKey } from "../caller/BulkLoad.ts"
-import type { ReadError, WriteError } from "../protocol/DatabaseError.ts"
+import { upsertOf } from "../caller/internal/replacePlan.ts"
+import { DatabaseFull, type ReadError, type WriteError } from "../protocol/DatabaseError.ts"
 import type { Documents } from "../protocol/Documents.ts"
 import { FileRecords, referencesIn } from "./internal/fileRecords.ts"
 import { mentionedIds } from "./internal/mentionedIds.ts"
 import { decodeAll } from "./internal/replica.ts"
 import * as Snapshots from "./internal/snapshots.ts"
-import { isSystemCollection, liftBound } from "./internal/systemCollections.ts"
+import { isSystemCollection, liftBound, schedulesCollection } from "./internal/systemCollections.ts"
 
 /**
  * A backup cannot be read or restored, and nothing was changed. `issue` has the cause and the fix.
@@ -73,6 +75,8 @@ export interface Collection<E = never> {
   readonly mayHaveFiles?: true
   /** The records of those files. With them, a restore also checks the ids of files inside texts and lists. */
   readonly files?: Stream.Stream<Document, E>
+  /** Whether its documents own schedules, which only `distri restore` brings back. `restore` then refuses it. */
+  readonly hasSchedules?: boolean
   /** In the order of their ids. */
   readonly documents: Stream.Stream<Document, E>
 }
@@ -181,11 +185,16 @@ const fromState = (state: State, cluster: string): Backup => {
     Stream.suspend(() =>
       Stream.fromIterable(Tree.entries(Tree.get(state.collections, name)!.documents))
     ).pipe(Stream.map(([, { document }]) => document))
+  const schedules = Tree.get(state.collections, schedulesCollection)?.documents
+  const owners = new Set<unknown>()
+  for (const [, { document }] of schedules ? Tree.entries(schedules) : [])
+    owners.add(document["ownerCollection"])
   return {
     ...summary,
     collections: summary.collections.map((each) => ({
       ...each,
       documents: documentsOf(each.name),
+      ...(owners.has(each.name) && { hasSchedules: true }),
       ...(each.mayHaveFiles && { files: documentsOf(FileRecords.collection) })
     })),
     // The format requires `term` and `members`, but a restore does not read them.
@@ -280,6 +289,10 @@ export const restore = Effect.fnUntraced(function* <E, E2 = never>(
   checkRestoreOptions(options)
   const { drop = false, ...loading } = options
   const onConflict = drop ? "replace" : (loading.onConflict ?? "fail")
+  for (const { name } of collections.filter(({ hasSchedules }) => hasSchedules))
+    return yield* new BackupError({
+      issue: `the documents of ${name} own schedules, so nothing was restored; use distri restore, which brings those back, or leave them out with { ...collection, hasSchedules: false }`
+    })
   if (onConflict === "fail") yield* requireEmpty(target, collections)
   if (drop)
     for (const each of collections) yield* checkFit(each, yield* describe(target, each.name))
@@ -288,6 +301,14 @@ export const restore = Effect.fnUntraced(function* <E, E2 = never>(
   for (const { name } of collections.slice(1)) yield* suspendBound(target, name)
   // First, because such a document may take the room or a unique key of the backup's.
   if (drop) for (const each of collections) yield* deleteOthers(target, each)
+  const makeRoom = yield* Effect.cached(
+    Effect.forEach(onConflict === "replace" ? collections : [], (each) => shrink(target, each))
+  )
+  const execute: Documents<E | E2>["execute"] = (...request) =>
+    Effect.catchIf(target.execute(...request), isFull, () =>
+      Effect.andThen(makeRoom, target.execute(...request))
+    )
+  const writer = { ...target, execute } as Documents<E>
   return yield* Effect.forEach(
     collections,
     Effect.fnUntraced(function* ({ definition, documents, name }) {
@@ -298,7 +319,7 @@ export const restore = Effect.fnUntraced(function* <E, E2 = never>(
           Effect.catchIf(Schema.is(CollectionExists), () => Effect.succeed(false))
         )
       yield* suspendBound(target, name)
-      const counts = yield* bulkLoad(target, name, documents, { ...loading, onConflict })
+      const counts = yield* bulkLoad(writer, name, documents, { ...loading, onConflict })
       return { collection: name, created, ...counts }
     })
   )
@@ -334,6 +355,23 @@ const deleteOthers = Effect.fnUntraced(function* <E, E2>(
   } while (cursor !== undefined)
 })
 
+/** Frees the room that documents have taken since the backup. One that is refused, as for a unique key, waits for its turn. */
+const shrink = <E, E2>(target: Documents<E>, { documents, name }: Collection<E2>) =>
+  documents.pipe(
+    Stream.mapEffect(
+      Effect.fnUntraced(
+        function* (document) {
+          const stored = yield* target.get(name, document._id)
+          if (stored._tag === "Some" && jsonBytes(stored.value.document) > jsonBytes(document))
+            yield* target.execute({ _tag: "Batch", operations: [upsertOf(name, document)] })
+        },
+        (effect) => Effect.ignore(effect)
+      ),
+      { concurrency: 32 }
+    ),
+    Stream.runDrain
+  )
+
 /** Stops the collection's bound, which would delete restored documents. Returns whether it had one (KP7). @category combinators */
 export const suspendBound = <E>(
   target: Documents<E>,
@@ -349,6 +387,7 @@ export const suspendBound = <E>(
     Effect.catchIf(hasNoBound, () => Effect.succeed(false))
   )
 
+const isFull = (error: unknown): boolean => error instanceof DatabaseFull
 const hasNoBound = Schema.is(Schema.Union([CollectionNotFound, DocumentNotFound]))
 
 /** Fails if a document to be written has a file that the cloud does not know (BK16). @category combinators */
@@ -394,10 +433,11 @@ const requireEmpty = Effect.fnUntraced(function* <E>(
 /** Fails if the documents do not fit `stored`, which may be stricter than their definition in the backup (BK5). @internal */
 export const checkFit = Effect.fnUntraced(function* <E>(
   { definition, documents, name }: Collection<E>,
-  stored: Definition | undefined
+  stored: Definition | undefined,
+  subject = `the backup of ${name}`
 ) {
   const refuse = (problem: string, fix: string) =>
-    new BackupError({ issue: `the backup of ${name} ${problem}, so nothing was restored; ${fix}` })
+    new BackupError({ issue: `${subject} ${problem}, so nothing was restored; ${fix}` })
   const max = stored?.documentsMax ?? Infinity
   if (max < (definition.documentsMax ?? Infinity) && (yield* Stream.runCount(documents)) > max)
     return yield* refuse(

@@ -27,7 +27,7 @@ import {
   FindMatches,
   type Load
 } from "../../BulkEditServices.ts"
-import type { Mode } from "../../RestoreServices.ts"
+import { type Mode, Replay } from "../../RestoreServices.ts"
 import type { DryRuns } from "./dryRuns.ts"
 import { addTogether, preloadFor, type Trace, writeEach } from "./loads.ts"
 import { asOperator, editMatches } from "./operatorWrites.ts"
@@ -35,6 +35,8 @@ import * as Restores from "./restores.ts"
 import { describe } from "./storedTypes.ts"
 import { unpackAs } from "./unpack.ts"
 import { upgraded } from "./wholeDocuments.ts"
+
+type Edit = BulkEdit | Replay
 
 interface Node {
   readonly host: FunctionHost
@@ -46,7 +48,9 @@ interface Node {
 
 export const layer = (node: Node) => {
   const handle: Restores.Edit = ({ edit, follows }, mode) =>
-    Effect.flatMap(unpack(BulkEdit, edit), (decoded) => editDocuments(node, decoded, mode, follows))
+    Effect.flatMap(unpack(mode === "replay" ? Replay : BulkEdit, edit), (decoded) =>
+      editDocuments(node, decoded, mode, follows)
+    )
   return Layer.mergeAll(
     FindMatches.toLayer((request) => findMatches(node, request)),
     EditDocuments.toLayer((request) => handle(request, request.isDryRun ? "dry" : "real")),
@@ -102,7 +106,7 @@ const findMatches = Effect.fnUntraced(function* (
 const Counts = Schema.Struct({ matched: Schema.Natural, modified: Schema.Natural })
 const Outcome = Schema.fromJsonString(Schema.toCodecJson(Schema.Union([EditRefused, Counts])))
 
-const editDocuments = (node: Node, edit: BulkEdit, mode: Mode, follows: string | undefined) =>
+const editDocuments = (node: Node, edit: Edit, mode: Mode, follows: string | undefined) =>
   Effect.tapError(run(node, edit, mode, follows), ({ position, reason }) =>
     // What ends `addTogether` as a defect has no position.
     edit._tag === "Load" && position === undefined && reason._tag !== "InvalidCommand"
@@ -113,7 +117,7 @@ const editDocuments = (node: Node, edit: BulkEdit, mode: Mode, follows: string |
 /** Direct writes do not wait for a mutation's turn. The sender halves a refused batch, which isolates their document. */
 const runsMaxOf = ({ operations }: Load) => (operations.length > 1 ? 10 : 200)
 
-const starved = (edit: BulkEdit) => {
+const starved = (edit: Edit) => {
   const first = edit._tag === "Load" ? edit.operations[0] : undefined
   return invalid(
     `other writes keep changing ${first && "id" in first ? `"${first.id}"` : "a document"} of "${edit.collection}", or a document that it refers to; pause the program that makes them`
@@ -121,14 +125,14 @@ const starved = (edit: BulkEdit) => {
 }
 
 /** Whether this edit, or another of its command, may fire triggers. */
-const mayFire = ({ triggers }: FunctionHost, edit: BulkEdit) =>
+const mayFire = ({ triggers }: FunctionHost, edit: Edit) =>
   edit._tag === "Load"
     ? [edit.collection, ...edit.awaited].some((name) => triggers.of(name))
     : triggers.isReachedFrom(edit.collection)
 
 const run = Effect.fnUntraced(function* (
   node: Node,
-  edit: BulkEdit,
+  edit: Edit,
   mode: Mode | "locate",
   follows: string | undefined
 ) {
@@ -147,6 +151,7 @@ const run = Effect.fnUntraced(function* (
     trace.place = {}
     trace.clashes = []
     if (isStarved) return yield* starved(edit)
+    if (edit._tag === "Replay") return yield* Restores.replay(definition, edit)
     if (edit._tag !== "Load") return yield* editMatches(definition, edit)
     if (++runs > runsMaxOf(edit)) return yield* starved(edit)
     return mode !== "locate" && (yield* addTogether(node.host, definition, edit, trace))

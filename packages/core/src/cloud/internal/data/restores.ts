@@ -4,10 +4,11 @@ import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import * as Struct from "effect/Struct"
-import { FieldsSchema } from "@distri/store/command/Command"
+import { FieldsSchema, operatorNames } from "@distri/store/command/Command"
 import { InvalidCommand } from "@distri/store/command/Refusal"
 import type { Fields } from "@distri/store/value/Value"
 import type { Any } from "../../../database/collection/Collection.ts"
+import { fieldOf } from "../../../database/collection/internal/upgrades/differences.ts"
 import type { Database } from "../../../database/node/Database.ts"
 import {
   isSystemCollection,
@@ -17,12 +18,16 @@ import { RawDatabase } from "../../../database/node/RawDatabase.ts"
 import { DbRead } from "../../../functions/DbRead.ts"
 import type { DbError, DbOperation, DbWrite } from "../../../functions/DbWrite.ts"
 import type { Returned } from "../../../functions/dbWrites.ts"
+import type { Applied } from "../../../functions/transaction/apply.ts"
+import { CurrentTransaction } from "../../../functions/transaction/Transaction.ts"
 import { TriggerWrites } from "../../../functions/transaction/triggers.ts"
 import type { EditDocuments, EditRefused } from "../../BulkEditServices.ts"
 import {
   changedFields,
   type Mode,
+  OwnsSchedules,
   type Place,
+  type Replay,
   RestoreDocuments,
   RestoreSchedules
 } from "../../RestoreServices.ts"
@@ -37,18 +42,20 @@ export type Edit = (
 ) => Effect.Effect<(typeof EditDocuments.successSchema)["Type"], EditRefused>
 
 export const layer = (edit: Edit): Layer.Layer<never, never, Database> =>
-  Layer.merge(
+  Layer.mergeAll(
+    OwnsSchedules.toLayer(ownsSchedules),
     RestoreSchedules.toLayer(restoreSchedules),
     RestoreDocuments.toLayer(({ mode, spared, ...request }) => {
       const notes: Notes = new Map()
       const wrap = (write: Write) =>
-        sparing(spared, mode === "probe" ? noting(notes, write) : write)
+        sparing(spared, mode === "probe" || mode === "replay" ? noting(notes, mode, write) : write)
       return Effect.result(Effect.provideService(edit(request, mode), TriggerWrites, wrap)).pipe(
         Effect.map((outcome) => ({
           outcome,
-          written: Array.from(notes.values(), ({ after, before, ...place }) => ({
+          written: Array.from(notes.values(), ({ after, before, sums, ...place }) => ({
             ...place,
             fields: changedFields(before ?? {}, after ?? {}),
+            named: [...sums.keys()].filter((field) => sums.get(field) !== 0),
             isDeleted: after === undefined
           }))
         }))
@@ -56,8 +63,36 @@ export const layer = (edit: Edit): Layer.Layer<never, never, Database> =>
     })
   )
 
-/** By collection and id: a document before the first write of a trigger, and after the last. */
-type Notes = Map<string, Place & Partial<Record<"before" | "after", Fields | undefined>>>
+/** A document before the first write of a trigger, and after the last. */
+interface Note extends Place, Partial<Record<"before" | "after", Fields | undefined>> {
+  /** By field: the sum of its increments, or NaN after any other write. */
+  readonly sums: Map<string, number>
+}
+
+/** By collection and id. */
+type Notes = Map<string, Note>
+
+/** Triggers read no more of a stored document. */
+const asStored = (document: Fields | undefined) => document && { document, bytes: 0 }
+
+export const replay = Effect.fnUntraced(function* (definition: Any, edit: Replay) {
+  const [{ host, triggerQueue }, { collection }] = [yield* CurrentTransaction, definition]
+  for (const { after, before, id } of host.triggers.of(collection) ? edit.changes : []) {
+    const now = after ?? (yield* (yield* DbRead).get(definition, id))?.document
+    const changes = [{ collection, id, before: asStored(before), after: asStored(now) }]
+    triggerQueue.add({ changes, operation: {} } as unknown as Applied, false, false)
+  }
+  return yield* triggerQueue.after(Effect.succeed({ matched: 0, modified: 0 }))
+})
+
+const ownsSchedules = ({ collection, ids }: (typeof OwnsSchedules.payloadSchema)["Type"]) =>
+  Effect.flatMap(RawDatabase, ({ documents }) => {
+    const filter = { ownerCollection: collection, ...(ids && { ownerId: { $in: ids } }) }
+    return documents.read({ collection: schedulesCollection, filter }, { limit: 1 })
+  }).pipe(
+    Effect.map(({ found }) => found.length > 0),
+    Effect.catchTag("CollectionNotFound", () => Effect.succeed(false))
+  )
 
 const pausedBecause = "a restore has not ended; repeat it"
 const progress = ["at", "lastAt", "skipped", "history"] as const
@@ -126,6 +161,13 @@ const targetsOf = Effect.fnUntraced(function* (definition: Any, operation: DbOpe
 const isId = (value: unknown) => typeof value === "string"
 
 /** A skipped write succeeds, so that its trigger goes on to its other writes. */
+const skipped = ({ found, ids }: Effect.Success<ReturnType<typeof targetsOf>>) => ({
+  matched: found.length,
+  modified: found.length,
+  id: ids[0] ?? "skipped",
+  found
+})
+
 const sparing = (spared: ReadonlyArray<Place>, write: Write): Write =>
   asWrite(
     Effect.fnUntraced(function* (definition, operation) {
@@ -135,7 +177,7 @@ const sparing = (spared: ReadonlyArray<Place>, write: Write): Write =>
       const { adds, found, ids } = yield* targetsOf(definition, operation)
       const $in = ids.filter((id) => !isSpared(id))
       if (adds ? isSpared(undefined) : ids.length > 0 && $in.length === 0)
-        return { matched: found.length, modified: found.length, id: ids[0] ?? "skipped", found }
+        return skipped({ adds, found, ids })
       return yield* "filter" in operation && $in.length < ids.length
         ? write(definition, {
             ...operation,
@@ -145,19 +187,45 @@ const sparing = (spared: ReadonlyArray<Place>, write: Write): Write =>
     })
   )
 
-const noting = (notes: Notes, write: Write): Write =>
+/** The top-level fields that a write names, each with its increment or NaN. */
+const namedBy = (operation: DbOperation, stored: Fields = {}): Array<[string, number]> => {
+  if (operation._tag === "Batch" || operation._tag === "AddDocument") return [["_id", NaN]]
+  if ("replace" in operation)
+    return changedFields(
+      Struct.omit(stored, ["_id"]),
+      Struct.omit(operation.replace!, ["_id"])
+    ).map((it) => [it, NaN])
+  return operatorNames.flatMap((name) => {
+    const operands = name === "setOnInsert" ? {} : (Object(operation)[name] ?? {})
+    return Object.entries<any>(operands).map(([path, operand]): [string, number] => [
+      fieldOf(name === "unset" ? operand : path),
+      name === "inc" && path === fieldOf(path) ? operand : NaN
+    ])
+  })
+}
+
+/** A replay skips each write, which would often collide with its own earlier result. */
+const noting = (notes: Notes, mode: "probe" | "replay", write: Write): Write =>
   asWrite(
     Effect.fnUntraced(function* (definition, operation) {
       const { collection } = definition
       if (isSystemCollection(collection)) return yield* write(definition, operation)
       const { adds, found, ids } = yield* targetsOf(definition, operation)
       const stored = new Map(found.map(({ document }) => [document._id, document]))
-      const result = yield* Effect.result(write(definition, operation))
-      if (adds) notes.set(collection, { collection })
+      const result = yield* Effect.result(
+        mode === "probe"
+          ? write(definition, operation)
+          : Effect.succeed(skipped({ adds, found, ids }))
+      )
+      if (adds) notes.set(collection, { collection, sums: new Map() })
       for (const id of ids) {
-        const key = `${collection}/${id}`
-        const after = (yield* (yield* DbRead).get(definition, id))?.document
-        notes.set(key, { collection, id, before: stored.get(id), ...notes.get(key), after })
+        const [key, before] = [`${collection}/${id}`, stored.get(id)]
+        const note: Note = notes.get(key) ?? { collection, id, before, sums: new Map() }
+        for (const [field, step] of namedBy(operation, before))
+          note.sums.set(field, (note.sums.get(field) ?? 0) + step)
+        const isDelete = mode === "replay" && operation._tag.startsWith("Delete")
+        const after = isDelete ? undefined : yield* (yield* DbRead).get(definition, id)
+        notes.set(key, { ...note, after: after?.document })
       }
       return yield* Effect.fromResult(result)
     })
