@@ -54,6 +54,19 @@ test(
 )
 
 test(
+  "[DB21] a release that is refused does not keep its correction from starting",
+  function* (cloud) {
+    const { add, start, stored } = toolsFor(cloud)
+    for (const _id of ["a", "b", "c"]) yield* add({ _id, code: "a" })
+    for (const refused of [{ documentsMax: 2 }, { bytesMax: 10 }, unique])
+      assert.include(yield* start(notes(refused)), "this release cannot start")
+    assert.equal(yield* start(notes({ documentsMax: 5 })), "ready")
+    assert.deepEqual(yield* stored, { indexes: [], documentsMax: 5 })
+  },
+  { ...onDisk, collections: [notes()] }
+)
+
+test(
   "[DB87] a rollback confirms its expiry without a running node",
   function* (cloud) {
     const { add, count, stored } = toolsFor(cloud)

@@ -61,7 +61,10 @@ const plan = ({ deferred }: Node, state: State, definition: Any, change: Change)
     { ...(change.resumes && { expires: change.resumes }), ...stored },
     {
       own: { ...own, indexes: own.indexes.filter((index) => !isDeferred(index)) },
-      others: others.map((each) => (paused.includes(each) ? Struct.omit(each, ["expires"]) : each)),
+      others: others.map((each) => {
+        const declared = paused.includes(each) ? Struct.omit(each, ["expires"]) : each
+        return each.isAdmitted ? declared : Declarations.withoutNewLimits(stored, declared)
+      }),
       retired: [...releases.filter(isRetired), ...paused.map((each) => ({ ...each, indexes: [] }))],
       addsExpiry: change.addsExpiry === true
     }

@@ -71,6 +71,13 @@ export const target = (stored: Declaration, releases: Releases): Declaration => 
   }
 }
 
+/** For a release that was never admitted. The documents may exceed its limits, so those count only once they are stored. */
+export const withoutNewLimits = (stored: Declaration, release: Declaration): Declaration => {
+  const inForce = (limit: "documentsMax" | "bytesMax") =>
+    Math.max(release[limit] ?? Infinity, stored[limit] ?? Infinity)
+  return { ...release, documentsMax: inForce("documentsMax"), bytesMax: inForce("bytesMax") }
+}
+
 /** A collection has one expiry, so a release with another field waits for the earlier one to stop. */
 const expiryOf = ({ expires }: Declaration, { addsExpiry, others, own, retired }: Releases) => {
   if (expires === undefined) return addsExpiry ? own.expires : undefined
