@@ -1,7 +1,7 @@
 /** The workflow of an order: reserve, pay, ship. If a step fails, the earlier ones are undone. */
 import { Collection, Database, db } from "distri"
 import { transact } from "distri/cluster"
-import { Effect, Option } from "effect"
+import { type Context, Effect, Layer, Option } from "effect"
 import { DurableClock, Workflow } from "effect/workflow"
 import { Mails } from "./Mails.ts"
 import { Ledger, Order, Products, Rejection } from "./shop.ts"
@@ -34,16 +34,26 @@ const record = (step: "paid" | "refunded", order: string) =>
     yield* db(Ledger).add({ order, step })
   })
 
-/** The bug of `--broken`. This is no step, so a replay of the workflow pays again. */
-const recordAgain = (step: "paid", order: string) =>
+/**
+ * The bug of `--broken`. This is no step, so a replay of the workflow pays again. The context hides the write from
+ * Distri, which cannot see a call of a payment provider's SDK either.
+ */
+const recordAgain = (outside: Context.Context<Database>) => (step: "paid", order: string) =>
   Database.use(({ documents }) => Collection.over(documents, Ledger).add({ order, step })).pipe(
     Effect.asVoid,
-    Effect.orDie
+    Effect.orDie,
+    Effect.setContext(outside)
   )
 
-export const layer = (isBroken: boolean) => {
-  const pay = isBroken ? recordAgain : record
-  return Fulfil.toLayer(
+export const layer = (isBroken: boolean) =>
+  Layer.unwrap(
+    Effect.map(Effect.context<Database>(), (outside) =>
+      fulfil(isBroken ? recordAgain(outside) : record)
+    )
+  )
+
+const fulfil = (pay: typeof record | ReturnType<typeof recordAgain>) =>
+  Fulfil.toLayer(
     Effect.fnUntraced(function* ({ address, card, id, product }) {
       yield* Fulfil.withCompensation(reserve(product), () => giveBack(product))
 
@@ -61,4 +71,3 @@ export const layer = (isBroken: boolean) => {
       })
     })
   )
-}

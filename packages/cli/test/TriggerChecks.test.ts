@@ -61,7 +61,7 @@ it.live("[TG18] the triggers of a dry run see its earlier batches, with what tri
 
 withSharedServer()("[TG18] they see them on PostgreSQL too", function* ({ url }) {
   yield* importChains({
-    engine: PostgresEngine.layer({ url, schema: "dry_runs" }),
+    engine: PostgresEngine.layer({ url, schema: "dry_runs" }) as never,
     log: undefined as never
   })
 })

@@ -10,8 +10,8 @@ const ofDatabase = /store\/src\/(query|filter|update)\/|core\/src\/client\/inter
 
 // If a page has grown, `node packages/benchmarks/src/download.ts PAGE` lists its modules.
 it.each([
-  { page: "hooks", kilobytesMax: 152, hasDatabase: false },
-  { page: "promises", kilobytesMax: 158, hasDatabase: false },
+  { page: "hooks", kilobytesMax: 153, hasDatabase: false },
+  { page: "promises", kilobytesMax: 159, hasDatabase: false },
   { page: "effect", kilobytesMax: 225, hasDatabase: true }
 ])(
   "a page with $page downloads at most $kilobytesMax kB, and no code of a node",

@@ -44,7 +44,7 @@ long(it.live)("[DB66] an index that only the handlers declare is reported with i
   Effect.map(deploy("previous", "unlisted"), ({ finding }) =>
     assert.match(
       finding!.detail,
-      /^after the deploy: the collection orders lacks the unique index "email"\n.*: distri db index orders email --name email --unique$/
+      /^during the deploy: calls of Place .*lacks the unique index "email".*distri db index orders email --name email --unique/s
     )
   )
 )

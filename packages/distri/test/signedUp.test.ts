@@ -97,7 +97,8 @@ describe("Sim.check", () => {
         CloudNode.layer(RpcGroup.make(Echo), node),
         Echo.toLayer((text) => Effect.succeed(text))
       )
-    return Sim.check(app, { signUp: ({ name }) => Effect.succeed({ id: name }) }).pipe(
+    // Such a text is rare, and the check ends at the first.
+    return Sim.check(app, { seeds: 30, signUp: ({ name }) => Effect.succeed({ id: name }) }).pipe(
       Effect.flip,
       Effect.map(({ message }) => assert.include(message, "255"))
     )

@@ -304,7 +304,7 @@ test(
     const { count } = toolsFor(cloud)
     let release: (() => void) | undefined
     yield* cloud.run(function* () {
-      release ??= rawOf(yield* Database).host!.throttle!.hold([collection])
+      release ??= rawOf(yield* Database).host!.throttle!.hold((name) => name === collection)
     })
     const adding = cloud.run(function* () {
       yield* db(notes()).add({ code: "a" } as never)

@@ -44,7 +44,7 @@ const observed = (first: (change: Change) => Effect.Effect<unknown, unknown, any
     assert.deepEqual(Option.getOrUndefined(yield* tasks.get(id)), after)
     seen.add(`${id} ${textOf(before)}>${textOf(after)}`)
   })
-  const layers = Layer.merge(Tasks.trigger("first", first), second) as Layer.Layer<never>
+  const layers = Layer.merge(Tasks.trigger("first", first) as never, second) as Layer.Layer<never>
   return { layers, seen }
 }
 

@@ -63,7 +63,7 @@ const observe = Effect.fnUntraced(function* (run: Run, what = "") {
   )
   if (lost.length > 0) return yield* Effect.fail(`${what}schedules are lost\n${lost}`)
   run.seen = state.schedules
-  const check = (found: Model.State) =>
+  const check = (found: Model.State): Effect.Effect<void, string> =>
     expectData(`${what}the schedules differ`, asDocuments(found), asDocuments(state))
   yield* check(actual).pipe(
     Effect.catch(() => eventually(Effect.flatMap(cloud.query(read), check)))
