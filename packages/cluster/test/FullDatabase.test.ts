@@ -100,11 +100,8 @@ simulated(
       const work = (job: string): Work => {
         started.push(job)
         if (job === "slow") return Effect.sleep("1 minute")
-        return transact(() =>
-          Effect.asVoid<unknown, unknown, any>(
-            job === "add" ? addNote : db(Notes).delete("ballast")
-          )
-        )
+        if (job === "add") return transact(() => Effect.asVoid(addNote))
+        return transact(() => db(Notes).delete("ballast"))
       }
       yield* deploy(Once.consume((job) => Effect.andThen(isFull.await, () => work(job))) as never)
       for (const job of ["add", "add", "purge"]) yield* run(Once.offer(job))
