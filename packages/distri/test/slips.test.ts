@@ -164,6 +164,37 @@ it.live("[FN48] a plain service fails too, unless it runs each write", () =>
   })
 )
 
+it.live("[FN48] a write that is dropped or kept only in a late call is judged in that call", () =>
+  Effect.gen(function* () {
+    class Save extends Mutation.make("Save", { payload: Schema.String, success: Schema.Int }) {}
+    class Keep extends Mutation.make("Keep", { payload: Schema.String, success: Schema.Int }) {}
+    const runs: Array<string> = []
+    const handlers = Layer.merge(
+      Save.toLayer(function* (_id) {
+        if (_id === "dropped") db(Notes).delete("a")
+        yield* db(Notes).add({ _id })
+        return yield* db(Notes).count({})
+      }),
+      Keep.toLayer(function* (_id) {
+        runs.push(_id)
+        yield* db(Notes).add({ _id })
+        yield* Effect.when(db(Notes).delete("a"), Effect.succeed(_id === "run"))
+        return yield* db(Notes).count({})
+      })
+    )
+    yield* Client.use(({ call }) =>
+      Effect.gen(function* () {
+        assert.strictEqual(yield* call(Save, "a"), 1)
+        assert.strictEqual((yield* Effect.flip(call(Save, "dropped")))._tag, "ServiceFailed")
+        assert.strictEqual(yield* call(Keep, "run"), 1)
+        assert.strictEqual(yield* call(Keep, "kept"), 2)
+        assert.strictEqual(yield* call(Keep, "kept again"), 3)
+      })
+    ).pipe(Effect.provide(Layer.provide(TestCloud.layer([Save, Keep], handlers), makeLog().layer)))
+    assert.deepStrictEqual(runs, ["run", "kept", "kept", "kept again"])
+  })
+)
+
 it("[FN48] a place has no query, and no escape", () => {
   const stack = "Error\n    at save (file:///my%20shop/a.ts?v=3:12:5)\n    at /shop (old)/b.ts:1:2"
   assert.deepStrictEqual(callSitesOf({ stack } as Error).map(placeOf), [

@@ -1,6 +1,7 @@
 /**
  * Fails the handler that has forgotten the `yield*` of a write (FN48). A write outside any handler
- * is only logged. Each write takes a stack trace, which is read only if the write has not run.
+ * is only logged. Each write takes a stack trace, which is read only if the write has not run. A mutation can run
+ * again, so it takes none until it has once left a write unrun (`mutations/runHandler.ts`).
  *
  * The source at the call says whether the effect is dropped (`pure/fateOfCall.ts`). So neither the outcome of the
  * handler counts, nor the branch that it takes.
@@ -14,7 +15,7 @@ import * as Result from "effect/Result"
 import { type CallSite, callSitesOf, pathOf, placeOf } from "../callSites.ts"
 import { finalChecks } from "../rpc/internal/invoke.ts"
 import { type Admitted, CurrentRequest } from "../rpc/RequestContext.ts"
-import { outsideFibers, Witness, type WriteWitness } from "./internal/witness.ts"
+import { outsideFibers, passOn, Witness, type WriteWitness } from "./internal/witness.ts"
 import { type Fate, fateOfCall } from "./pure/fateOfCall.ts"
 
 /** Provide it to a node and its handlers. `read` returns the text of a source file, or throws. @internal */
@@ -51,7 +52,8 @@ export const layer = (read: (path: string) => string): Layer.Layer<never> =>
       )
       return {
         write,
-        db: (_name, call, args) => call(...args),
+        traced: new WeakSet(),
+        db: passOn,
         handler: (name, call, args) => {
           const unrun = new Set<Write>()
           const run = Effect.suspend(() => call(...args))

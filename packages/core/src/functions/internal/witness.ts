@@ -3,7 +3,7 @@
  * and `DroppedWrites.ts` also see where each write is called.
  */
 import * as Context from "effect/Context"
-import type * as Effect from "effect/Effect"
+import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 
 type Run = Effect.Effect<unknown, unknown>
@@ -40,9 +40,31 @@ export const Witness = Context.Reference<
       readonly write: WriteWitness
       /** Returns what to call when the attempt ends. */
       readonly attempt?: (attempt: Attempt) => () => void
+      /** The mutations that have left a write unrun. If it is present, a `WriteCounter` witnesses the others. */
+      readonly traced?: WeakSet<object>
     })
   | undefined
 >("@distri/core/functions/Witness", { defaultValue: () => undefined })
+
+export const passOn: Intermediary = (_name, call, args) => call(...args)
+
+/** Counts the writes that one run has made, and not run. Their stack traces would make a mutation a fifth slower. */
+export class WriteCounter {
+  unrun = 0
+
+  handler: Intermediary = passOn
+  db: Intermediary = passOn
+
+  write(_name: string, effect: Run): Run {
+    let hasRun = false
+    this.unrun += 1
+    return Effect.suspend(() => {
+      if (!hasRun) this.unrun -= 1
+      hasRun = true
+      return effect
+    })
+  }
+}
 
 /** It looks for a witness when it is called, so that a run without one takes no further step. */
 export const witnessed = <F extends (...args: never) => unknown>(
@@ -63,6 +85,8 @@ export const witnessedWrite = <F extends (...args: never) => unknown>(name: stri
   ((...args: never) => {
     const effect = call(...args) as Run
     const fiber = Fiber.getCurrent()
-    const write = fiber ? fiber.getRef(Witness)?.write : outsideFibers.values().next().value
+    const witness = fiber?.getRef(Witness)
+    if (witness instanceof WriteCounter) return witness.write(name, effect)
+    const write = fiber ? witness?.write : outsideFibers.values().next().value
     return write === undefined ? effect : write(name, effect, new Error())
   }) as F

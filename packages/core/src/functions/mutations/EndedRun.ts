@@ -16,16 +16,24 @@ import type { Facts } from "./pure/EndPolicy.ts"
 export class EndedRun implements Facts {
   readonly tx: Transaction
   readonly exit: Exit.Exit<unknown, unknown>
+  readonly lacksTraces: boolean
   readonly #call: Call
   readonly #turn: Turn
   #ending: Outcomes.Ending | undefined
 
   /** `turn` is that of the call, or of its group. */
-  constructor(call: Call, turn: Turn, tx: Transaction, exit: Exit.Exit<unknown, unknown>) {
+  constructor(
+    call: Call,
+    turn: Turn,
+    tx: Transaction,
+    exit: Exit.Exit<unknown, unknown>,
+    lacksTraces: boolean
+  ) {
     this.#call = call
     this.#turn = turn
     this.tx = tx
     this.exit = exit
+    this.lacksTraces = lacksTraces
   }
 
   get ending(): Outcomes.Ending {

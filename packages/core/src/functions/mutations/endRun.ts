@@ -74,6 +74,8 @@ export const endOptimistic = (round: Round, state: State, run: EndedRun): ReplyO
       return Effect.andThen(catchUp(call), retry(call, "stale"))
     case "StoreDefaults":
       return addDefaults(round, tx.missingDefaults(exit)!)
+    case "TraceWrites":
+      return retry(call, "traced")
     case "ShortenPages":
       retries.pageMaxBytes = Math.min(tx.meter.largestPageBytes / 2, Limits.outcome.max * 0.75)
       return retry(call, "page")

@@ -5,7 +5,16 @@ import * as Tracing from "../../rpc/Tracing.ts"
 import * as Outcomes from "./outcomes.ts"
 import type { Call, ReplyOrRetry } from "./call.ts"
 
-type Reason = "conflict" | "refused" | "queued" | "stale" | "created" | "page" | "memory" | "loaded"
+type Reason =
+  | "conflict"
+  | "refused"
+  | "queued"
+  | "stale"
+  | "created"
+  | "page"
+  | "memory"
+  | "loaded"
+  | "traced"
 
 const retries = Metric.counter("distri.mutation.retries", {
   description: "Runs of a mutation's handler that did not count, so that it ran again.",

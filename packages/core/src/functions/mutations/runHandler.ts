@@ -1,7 +1,10 @@
 /** Runs the handler of a mutation once, in a `Transaction` on `draft`. */
+import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
 import type { Draft } from "@distri/store/apply/Draft"
 import type { Turn } from "../../database/caller/internal/transaction/turns.ts"
+import { Witness, WriteCounter } from "../internal/witness.ts"
 import { ownRun } from "../run/ownRun.ts"
 import { type Options, Transaction } from "../transaction/Transaction.ts"
 import type { Call } from "./call.ts"
@@ -19,6 +22,9 @@ export const runHandler = (
   { external, hasSlot = false, stopAt, turn = call.turn }: RunOptions
 ): Effect.Effect<EndedRun> => {
   const { host, pausing, random } = call.node
+  const traced = Context.get(call.context, Witness)?.traced
+  const counter = traced?.has(call.service) === false ? new WriteCounter() : undefined
+  const context = counter ? Context.add(call.context, Witness, counter) : call.context
   let tx: Transaction
   const running = ownRun(
     {
@@ -30,13 +36,16 @@ export const runHandler = (
     },
     (own) => {
       tx = new Transaction(own, draft, { random, sent: call, hasSlot, external, stopAt })
-      return tx.provide(call.handler, call.user.addTo(call.context))
+      return tx.provide(call.handler, call.user.addTo(context))
     }
   )
   return Effect.map(Effect.exit(running), (exit) => {
     call.retries.pausedMs = tx.run.pausedMs
     if (tx.run.pausesItself) pausing.add(call.service)
     else if (tx.stoppedAt === undefined) pausing.delete(call.service)
-    return new EndedRun(call, turn, tx, tx.end(Outcomes.withOwnResult(call.service, exit)))
+    const lacksTraces = counter !== undefined && counter.unrun > 0 && Exit.isSuccess(exit)
+    if (lacksTraces) traced!.add(call.service)
+    const ended = tx.end(Outcomes.withOwnResult(call.service, exit))
+    return new EndedRun(call, turn, tx, ended, lacksTraces)
   })
 }

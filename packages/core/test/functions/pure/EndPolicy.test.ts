@@ -20,6 +20,7 @@ const ordinary: Facts = {
   hasSessionEnded: false,
   hadSessionEnded: false,
   lacksDefaults: false,
+  lacksTraces: false,
   hasSucceeded: true,
   isOutcomeTooLarge: false,
   hasPages: false,
@@ -61,6 +62,7 @@ const rows: { readonly [P in Path]: ReadonlyArray<readonly [string, Partial<Fact
     ["an ended session", loggedOut, "LeaveSerial"],
     ["a lack of room", { ...failed, lacksRoom: true }, "LeaveSerial"],
     ["missing defaults", { lacksDefaults: true }, "LeaveSerial"],
+    ["an unrun write", { lacksTraces: true }, "LeaveSerial"],
     ["an outcome that is too large", tooLarge, "LeaveSerial"]
   ],
   optimistic: [
@@ -76,6 +78,7 @@ const rows: { readonly [P in Path]: ReadonlyArray<readonly [string, Partial<Fact
     ["an ended session, again", { ...loggedOut, hadSessionEnded: true }, "RejectSession"],
     ["a session that only seemed ended", { hadSessionEnded: true }, "Commit"],
     ["missing defaults", { ...tooLarge, hasPages: true, lacksDefaults: true }, "StoreDefaults"],
+    ["an unrun write", { lacksTraces: true, writesGroupKey: true }, "TraceWrites"],
     ["an outcome with too long pages", { ...tooLarge, hasPages: true }, "ShortenPages"],
     ["another outcome that is too large", tooLarge, "CommitOutcomeIfCurrent"],
     ["a read of a hot key", contended, "TakeTurn"],
@@ -87,6 +90,7 @@ const rows: { readonly [P in Path]: ReadonlyArray<readonly [string, Partial<Fact
     ["a failure on a current state", { ...failed, isCurrent: true }, "CommitOutcome"]
   ],
   group: [
+    ["an unrun write", { lacksTraces: true }, "RunAlone"],
     ["a success", { readsHotKey: true, writesGroupKey: true }, "CommitWithGroup"],
     ["a failure", failed, "RunAlone"],
     ["a write of a missing collection", { canCommit: false }, "RunAlone"],

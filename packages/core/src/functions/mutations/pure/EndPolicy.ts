@@ -36,6 +36,8 @@ export interface Facts {
   readonly hadSessionEnded: boolean
   /** Documents that the run needs lack their defaults (DB84). */
   readonly lacksDefaults: boolean
+  /** The handler has left a write unrun. Only a run with stack traces shows whether it lacks a `yield*` (FN48). */
+  readonly lacksTraces: boolean
 
   /** The outcome is a result, not an error or a defect. */
   readonly hasSucceeded: boolean
@@ -87,6 +89,7 @@ export type OptimisticStep =
   | "AwaitMemory"
   | "CatchUp"
   | "StoreDefaults"
+  | "TraceWrites"
   | "ShortenPages"
   | "CreateCollections"
   // These steps end the call without storing an outcome.
@@ -112,7 +115,7 @@ const tables: { readonly [P in Path]: (run: Facts) => Steps[P] } = {
   serial: (run) => {
     if (run.wasStopped) return "TakeTurn"
     if (run.isRedirected || run.hasSessionEnded || run.lacksDefaults) return "LeaveSerial"
-    if (run.isOutcomeTooLarge || run.lacksRoom) return "LeaveSerial"
+    if (run.isOutcomeTooLarge || run.lacksRoom || run.lacksTraces) return "LeaveSerial"
     if (run.hasSucceeded && !run.canAppend) return "LeaveSerial"
     if (run.hasOnlyLoaded && run.wasOvertaken)
       return run.loadingRuns < loadingRunsMax ? "RunFromCache" : "LeaveSerial"
@@ -131,6 +134,7 @@ const tables: { readonly [P in Path]: (run: Facts) => Steps[P] } = {
     if (run.lacksRoom) return "ReportFull"
     if (run.hasSessionEnded) return run.hadSessionEnded ? "RejectSession" : "CatchUp"
     if (run.lacksDefaults) return "StoreDefaults"
+    if (run.lacksTraces) return "TraceWrites"
     // Only now, because a handler that does not return its pages needs no short ones.
     if (run.isOutcomeTooLarge && run.hasPages) return "ShortenPages"
 
@@ -146,7 +150,7 @@ const tables: { readonly [P in Path]: (run: Facts) => Steps[P] } = {
   },
 
   group: (run) =>
-    run.hasSucceeded && run.canCommit && !run.isLarge && !run.writesReservedKey
+    run.hasSucceeded && run.canCommit && !run.isLarge && !run.writesReservedKey && !run.lacksTraces
       ? "CommitWithGroup"
       : "RunAlone"
 }
