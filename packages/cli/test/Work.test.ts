@@ -274,6 +274,13 @@ it.live("[WF117] failed cron runs are listed, and are deleted together after a c
   })
 )
 
+it("[WF138] the hint for a waiting signal names its run, and no release", () => {
+  const held = [{ ...summary.held[0]!, id: "signal-77" }]
+  assert.deepStrictEqual(render.workflowHints({ ...summary, workflows: [], held }), [
+    "A waiting signal is delivered when its run starts. To delete it: distri workflows delete --message ID"
+  ])
+})
+
 const notesOf = (overrides: Partial<Handlers>, ...lines: ReadonlyArray<string>) =>
   Effect.flatMap(start([], overrides), ({ succeed }) =>
     Effect.forEach(lines, (line) => Effect.map(succeed(`queues ${line}`), ({ stderr }) => stderr))

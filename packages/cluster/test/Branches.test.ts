@@ -169,14 +169,14 @@ simulated("[WF77] signals that nobody awaits hide no compensation", () =>
   Effect.gen(function* () {
     const [Late, spares] = [DurableDeferred.make("late"), [..."abcdefghijklmnopqrst"]]
     const late = undoable("late", DurableDeferred.await(Late))
-    const { logs, outcome, run } = yield* start(Effect.andThen(race(late, nap(100)), verdict))
+    const { logs, outcome, run } = yield* start(Effect.andThen(race(late, nap(9000)), verdict))
     for (const signal of [...spares.map((name) => DurableDeferred.make(name)), Late]) {
       const token = yield* run(
         DurableDeferred.tokenFromPayload(signal, { workflow: Flow, payload })
       )
       yield* run(DurableDeferred.succeed(signal, { token, value: undefined }))
     }
-    yield* run(decline)
+    yield* run(Effect.delay(decline, 1000))
     assert.deepEqual([yield* outcome, logs], [["declined", ["undo late"]], []])
   })
 )

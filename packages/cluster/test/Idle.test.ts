@@ -76,7 +76,8 @@ simulated("[WF54] the summary and the pages of a list read only what they show",
     assert.sameMembers(Array.dedupe(calls), [
       "read jobs, limit 1",
       "read runs, limit 1",
-      "read runs, limit 5"
+      "read runs, limit 5",
+      "read runs, limit 100"
     ])
     assert.isBelow(calls.length, 15)
     const rest = yield* call(ListRuns, { cursor: next!, limit: 100 })

@@ -1,29 +1,53 @@
+import { Client, SteerMessage } from "@distri/core"
 import { assert } from "@effect/vitest"
 import { Effect, Exit, Layer, Schema } from "effect"
 import { ClusterSchema } from "effect/cluster"
-import { Activity, DurableDeferred } from "effect/workflow"
+import { Activity, DurableDeferred, type WorkflowEngine } from "effect/workflow"
 import { Isolation, inMutation } from "@distri/core/database/caller/internal/isolation"
 import { simulated } from "../../harness/simulated.ts"
 import { long } from "../../harness/tags.ts"
 import { Queue } from "../src/index.ts"
-import { failureOf, Flow, makeCloud, nap, step, untilState, workflow, written } from "./runners.ts"
+import { eventually } from "./cloud.ts"
+import {
+  describeRun,
+  failureOf,
+  Flow,
+  makeCloud,
+  nap,
+  step,
+  storedCounts,
+  summary,
+  untilState,
+  workflow,
+  written
+} from "./runners.ts"
 
 const Paid = DurableDeferred.make("paid", { success: Schema.String })
 
-const pay = (id: string, value: string) =>
+const Waived = DurableDeferred.make("waived", { success: Schema.String })
+
+const pay = (id: string, value: string, signal = Paid) =>
   Effect.flatMap(
-    DurableDeferred.tokenFromPayload(Paid, { workflow: Flow, payload: { id } }),
-    (token) => DurableDeferred.succeed(Paid, { token, value })
+    DurableDeferred.tokenFromPayload(signal, { workflow: Flow, payload: { id } }),
+    (token) => DurableDeferred.succeed(signal, { token, value })
   )
 
-const invoice = Flow.toLayer(({ id }) =>
-  DurableDeferred.raceAll({
-    name: "wait",
-    success: Schema.String,
-    error: Schema.Never,
-    effects: [DurableDeferred.await(Paid), Effect.as(nap(5000), "overdue")]
-  }).pipe(Effect.flatMap((status) => step("settle", `${id} ${status}`)))
-)
+type Branch = Effect.Effect<string, never, any>
+const race = (name: string, ...effects: [Branch, ...Array<Branch>]) =>
+  DurableDeferred.raceAll({ name, success: Schema.String, error: Schema.Never, effects })
+const paid = DurableDeferred.await(Paid)
+const overdue = (name = "nap") => Effect.as(nap(5000, name), "overdue")
+const settling = (wait: Branch, rest: Effect.Effect<unknown, never, any> = Effect.void) =>
+  Flow.toLayer(({ id }) =>
+    Effect.flatMap(wait, (status) => step("settle", `${id} ${status}`)).pipe(
+      Effect.andThen(rest),
+      Effect.asVoid
+    )
+  ) as Layer.Layer<never, never, WorkflowEngine.WorkflowEngine>
+const start = (id: string) => Flow.execute({ id }, { discard: true })
+const busy = (duration: number) => Activity.make({ name: "busy", execute: Effect.sleep(duration) })
+
+const invoice = settling(race("wait", paid, overdue()))
 
 simulated("[WF136] a signal to a run that has ended fails, unless it is a repeat", () =>
   Effect.gen(function* () {
@@ -84,5 +108,141 @@ simulated("[WF136] a mutation is told to signal through a job, which works", () 
     assert.include(yield* failureOf(run(enclosed)), "offer a job whose handler sends the signal")
     yield* run(Effect.andThen(Payments.offer("a"), Flow.execute({ id: "a" })))
     assert.deepEqual(yield* run(written), ["a card"])
+  })
+)
+
+simulated.each([
+  ["first", race("wait", paid, overdue())],
+  ["last", race("wait", overdue(), paid)],
+  ["nested", race("outer", race("wait", paid, Effect.never), overdue())]
+] as const)(
+  "[WF137] a signal that has lost its race fails while the run goes on (%s)",
+  Effect.fnUntraced(function* ([, wait]) {
+    const { deploy, run } = yield* makeCloud()
+    yield* deploy(settling(wait, nap(60_000, "rest")))
+    yield* run(Effect.andThen(start("a"), Effect.sleep(6000)))
+    for (const _ of [1, 2])
+      assert.include(
+        yield* failureOf(run(pay("a", "card"))),
+        "has ended its race with another branch"
+      )
+    assert.deepEqual(yield* run(written), ["a overdue"])
+    assert.notInclude(
+      (yield* run(describeRun("a"))).steps.map(({ name }) => name),
+      "paid"
+    )
+  })
+)
+
+simulated("[WF137] of two signals in a race, the second fails and the first may be repeated", () =>
+  Effect.gen(function* () {
+    const { deploy, run } = yield* makeCloud()
+    yield* deploy(settling(race("wait", paid, DurableDeferred.await(Waived)), busy(3000)))
+    yield* run(Effect.andThen(start("a"), untilState("a", "suspended")))
+    yield* run(Effect.andThen(pay("a", "card"), Effect.sleep(500)))
+    yield* run(pay("a", "card"))
+    assert.include(yield* failureOf(run(pay("a", "waived", Waived))), "has no effect")
+    assert.deepEqual(yield* run(written), ["a card"])
+  })
+)
+
+simulated.each([
+  ["in the next race", Effect.andThen(busy(3000), race("again", paid, overdue("again")))],
+  ["beside an activity", race("again", paid, Effect.as(busy(50_000), "overdue"))]
+] as const)(
+  "[WF137] a signal that has lost a race reaches a run that awaits it again %s",
+  Effect.fnUntraced(function* ([, again]) {
+    const { deploy, run } = yield* makeCloud()
+    yield* deploy(settling(Effect.andThen(race("wait", paid, overdue()), again)))
+    yield* run(Effect.andThen(start("a"), Effect.delay(pay("a", "card"), 6000)))
+    yield* run(Effect.delay(untilState("a", "completed"), 500))
+    assert.deepEqual(yield* run(written), ["a card"])
+  })
+)
+
+simulated("[WF137] a signal has not lost while another branch awaits it", () =>
+  Effect.gen(function* () {
+    const { deploy, run } = yield* makeCloud()
+    const both = Effect.all([paid, race("wait", paid, overdue())], { concurrency: 2 })
+    yield* deploy(settling(Effect.map(both, String)))
+    yield* run(Effect.andThen(start("a"), Effect.delay(pay("a", "card"), 6000)))
+    yield* run(untilState("a", "completed"))
+    assert.deepEqual(yield* run(written), ["a card,overdue"])
+  })
+)
+
+simulated("[WF137] a signal that has succeeded wins against a sleep that ends in an outage", () =>
+  Effect.gen(function* () {
+    const { deploy, run } = yield* makeCloud()
+    const layer = settling(race("wait", overdue(), paid))
+    yield* deploy(layer)
+    yield* run(Effect.andThen(start("a"), untilState("a", "suspended")))
+    yield* Effect.andThen(deploy(Layer.empty), run(pay("a", "card")))
+    yield* Effect.andThen(Effect.delay(deploy(layer), 6000), run(untilState("a", "completed")))
+    assert.deepEqual(yield* run(written), ["a card"])
+  })
+)
+
+long(simulated)("[WF137] around the deadline, a signal succeeds exactly if it wins", () =>
+  Effect.gen(function* () {
+    const { deploy, run, runners } = yield* makeCloud({ nodes: 3 })
+    yield* deploy(settling(race("wait", overdue(), paid), nap(2000, "rest")))
+    const tryAt = Effect.fnUntraced(function* (at: number) {
+      const id = `${100 + at}`
+      yield* run(start(id))
+      const sent = yield* Effect.exit(
+        runners[at % 3]!.run(Effect.delay(pay(id, "card"), 4970 + at))
+      )
+      return `${id} ${Exit.isSuccess(sent) ? "card" : "overdue"}`
+    })
+    const times = Array.from({ length: 100 }, (_, at) => at)
+    const expected = yield* Effect.forEach(times, tryAt, { concurrency: 100 })
+    assert.deepEqual([expected[0], expected[99]], ["100 card", "199 overdue"])
+    assert.deepEqual(yield* Effect.delay(run(written), 3000), expected)
+  })
+)
+
+simulated("[WF50] [WF136] a signal may be repeated after its run has shrunk", () =>
+  Effect.gen(function* () {
+    const { deploy, run } = yield* makeCloud()
+    yield* deploy(invoice)
+    yield* run(Effect.andThen(pay("a", "card"), Flow.execute({ id: "a" })))
+    yield* deploy(invoice, { bytesMax: 1000 })
+    const { steps } = yield* run(eventually(describeRun("a"), ({ isShrunk }) => isShrunk === true))
+    yield* run(pay("a", "card"))
+    assert.include(yield* failureOf(run(pay("a", "cash"))), "has got another value first")
+    assert.deepEqual(
+      steps.map(({ name }) => name),
+      ["paid"]
+    )
+  })
+)
+
+simulated("[WF138] a signal without a run is listed until the run starts or it is deleted", () =>
+  Effect.gen(function* () {
+    const { deploy, run } = yield* makeCloud({ options: { keepFinished: 1000 } })
+    const steer = (id: string, action: "retry" | "delete") =>
+      run(Client.use(({ call }) => call(SteerMessage, { id, action })))
+    yield* deploy(invoice)
+    for (const id of ["a", "b", "c", "d"]) yield* run(Effect.delay(pay(id, "card"), 10))
+    const { held, heldCount } = yield* Effect.delay(run(summary), 3000)
+    assert.equal(heldCount, 4)
+    assert.deepInclude(held[0], {
+      entityType: "Workflow/Flow",
+      entityId: yield* Flow.executionId({ id: "a" }),
+      tag: "paid",
+      payload: '"card"',
+      state: "waiting"
+    })
+    assert.include(held[0]!.cause, "waits for a run that does not exist")
+
+    yield* run(Flow.execute({ id: "a" }))
+    assert.deepEqual(yield* run(written), ["a card"])
+    assert.equal((yield* Effect.flip(steer(held[1]!.id, "retry")))._tag, "ActionRefused")
+    yield* steer(held[1]!.id, "delete")
+    assert.deepEqual((yield* run(summary)).held, held.slice(2))
+    yield* steer("Workflow/Flow", "delete")
+    assert.equal((yield* Effect.flip(steer("Workflow/Flow", "delete")))._tag, "WorkNotFound")
+    assert.deepEqual(yield* Effect.delay(run(storedCounts), 2000), [0, 0, 0])
   })
 )

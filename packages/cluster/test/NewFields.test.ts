@@ -1,14 +1,14 @@
 // @module-tag long
 import { Client, ListJobs } from "@distri/core"
 import { assert } from "@effect/vitest"
-import { Effect, Layer, Schema } from "effect"
+import { Effect, Layer, Option, Schema } from "effect"
 import { ClusterSchema, Entity } from "effect/cluster"
 import { Rpc } from "effect/rpc"
 import { Activity, DurableDeferred, Workflow } from "effect/workflow"
 import { simulated } from "../../harness/simulated.ts"
 import { Queue, transact } from "../src/index.ts"
 import { eventually } from "./cloud.ts"
-import { describeRun, Flow, makeCloud, nap, summary } from "./runners.ts"
+import { describeRun, failureOf, Flow, makeCloud, nap, summary } from "./runners.ts"
 
 const NewInvoice = Schema.Struct({ cents: Schema.Int, discount: Schema.optionalKey(Schema.Int) })
 const OldInvoice = Schema.Struct({ cents: Schema.Int }) as typeof NewInvoice
@@ -83,5 +83,65 @@ simulated.each(["job", "workflow", "message", "activity", "block", "signal"])(
       (length) => length > 0
     )
     assert.deepEqual(totals, [60])
+  })
+)
+
+const Empty = Schema.Struct({}) as unknown as typeof NewInvoice
+
+simulated.each(["job", "workflow", "message"])(
+  "[WF135] a %s waits on a release whose payload has no fields, which also sends none",
+  Effect.fnUntraced(function* (kind) {
+    const { deploy, run } = yield* makeCloud()
+    const totals: Array<number> = []
+    const [old, next] = [releaseOf(Empty, totals)[kind]!, releaseOf(NewInvoice, totals)[kind]!]
+    yield* deploy(Layer.empty)
+    yield* Effect.andThen(run(next.send), deploy(old.layer))
+    yield* Effect.sleep("3 seconds")
+    assert.deepEqual(totals, [])
+    assert.include((yield* run(old.cause))!, `the field "cents" is unknown`)
+    assert.include(yield* failureOf(run(old.send)), `the field "cents" is unknown`)
+  })
+)
+
+simulated("[WF135] onFailed waits for a release that declares each field of its job", () =>
+  Effect.gen(function* () {
+    const { crash, deploy, run } = yield* makeCloud()
+    const refunds: Array<number> = []
+    const queueOf = (Invoice: typeof NewInvoice) =>
+      Queue.make("invoices", Invoice, { maxAttempts: 1 })
+    const consumerOf = (Invoice: typeof NewInvoice) =>
+      queueOf(Invoice).consume(() => Effect.never, {
+        onFailed: ({ cents, discount = 0 }) =>
+          Effect.sync(() => void refunds.push(cents - discount))
+      })
+    yield* deploy(consumerOf(NewInvoice))
+    yield* run(queueOf(NewInvoice).offer(invoice))
+    yield* Effect.andThen(Effect.delay(crash, 200), deploy(consumerOf(OldInvoice)))
+    yield* Effect.sleep("10 seconds")
+    assert.deepEqual(refunds, [])
+    assert.include((yield* run(waitingJobs)).jobs[0]!.cause!, `the field "discount" is unknown`)
+    yield* Effect.andThen(deploy(consumerOf(NewInvoice)), Effect.sleep("3 seconds"))
+    assert.deepEqual(refunds, [60])
+  })
+)
+
+simulated("[WF135] a release neither groups nor returns a payload with an unknown field", () =>
+  Effect.gen(function* () {
+    const { deploy, run } = yield* makeCloud()
+    const queueOf = (Invoice: typeof NewInvoice) =>
+      Queue.make("invoices", Invoice, { group: ({ discount = 0 }) => `${discount} off` })
+    const [Old, Next] = [queueOf(OldInvoice), queueOf(NewInvoice)]
+    const groups = Effect.map(
+      Client.use(({ call }) => call(ListJobs, { queue: "invoices", state: "pending" })),
+      ({ jobs }) => jobs.map(({ group }) => group)
+    )
+    yield* deploy(Layer.empty)
+    yield* run(Queue.make("invoices", NewInvoice).offer(invoice, { delay: "1 day" }))
+    yield* run(Next.schedule("daily", invoice, { every: "1 day" }))
+    yield* Effect.andThen(deploy(Old.consume(() => Effect.void)), Effect.sleep("2 seconds"))
+    const { group, value } = Option.getOrThrow(yield* run(Old.getSchedule("daily")))
+    assert.deepEqual([group, value, yield* run(groups)], ["40 off", undefined, [undefined]])
+    yield* Effect.andThen(deploy(Next.consume(() => Effect.void)), Effect.sleep("2 seconds"))
+    assert.deepEqual(yield* run(groups), ["40 off"])
   })
 )

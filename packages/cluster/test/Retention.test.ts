@@ -152,20 +152,6 @@ simulated(
     })
 )
 
-simulated("[WF10] a late signal to a deleted run is deleted too", () =>
-  Effect.gen(function* () {
-    const { deploy, run } = yield* makeCloud({ options })
-    yield* deploy(Flow.toLayer(() => Effect.void))
-    const token = yield* DurableDeferred.tokenFromPayload(Signal, {
-      workflow: Flow,
-      payload: { id: "a" }
-    })
-    yield* run(DurableDeferred.succeed(Signal, { token, value: undefined }))
-    assert.equal((yield* run(storedCounts))[0], 1)
-    yield* run(untilEmpty)
-  })
-)
-
 long(simulated)(
   "[WF10] a caller on another node gets the result of a long run, and does not start it again",
   () =>

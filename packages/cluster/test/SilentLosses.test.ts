@@ -72,6 +72,32 @@ simulated("[WF117] [WF126] a failed run of a ClusterCron stays until it is retri
   })
 )
 
+long(simulated)(
+  "[WF126] with calculateNextRunFromPrevious, a retry repeats only the failed run",
+  () =>
+    Effect.gen(function* () {
+      const { deploy, run } = yield* makeCloud()
+      const times: Array<number> = []
+      const failOnce = ClusterCron.CurrentScheduledTime.use((at) =>
+        times.push(at.epochMilliseconds) === 1 ? Effect.fail("no paper") : Effect.void
+      )
+      const options = { calculateNextRunFromPrevious: true, skipIfOlderThan: "10000 days" }
+      yield* deploy(cronOf("*/3 * * * * *", failOnce, options))
+      // Long enough for the deletion of the run after the failed one.
+      yield* Effect.sleep("80 seconds")
+      const { crons, held } = yield* run(summary)
+      assert.deepEqual([times.length, crons[0]!.failed], [26, 1])
+      assert.include(held[0]!.cause, "no paper")
+      yield* run(Client.use(({ call }) => call(SteerMessage, { id: held[0]!.id, action: "retry" })))
+      yield* Effect.sleep("5 seconds")
+      assert.deepEqual(
+        times.slice(26).map((ms) => (ms - times[0]!) / 1000),
+        [0, 78, 81]
+      )
+      assert.isEmpty((yield* run(summary)).held)
+    })
+)
+
 simulated("[WF127] the last runner stops without a warning", () =>
   Effect.gen(function* () {
     const sharding = { shardsPerGroup: 300, refreshAssignmentsInterval: 1 }

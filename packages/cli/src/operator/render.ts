@@ -110,6 +110,8 @@ export const workflowSummary = (summary: Work.WorkSummary, nowMs: number) => {
   )
 }
 
+const isSignal = ({ id }: Work.HeldMessage) => id.startsWith("signal-")
+
 /** What to do about held and failed work. */
 export const workflowHints = ({ crons, held, workflows }: Work.WorkSummary) => {
   const runHint = (state: Work.RunState, text: string) => {
@@ -122,7 +124,9 @@ export const workflowHints = ({ crons, held, workflows }: Work.WorkSummary) => {
     runHint("failed", "failed"),
     workflows.some(({ runs }) => runs["set-aside"] > 0) &&
       "After a fix: distri workflows retry --state set-aside --yes",
-    held.some(({ state }) => state === "waiting") &&
+    held.some(isSignal) &&
+      "A waiting signal is delivered when its run starts. To delete it: distri workflows delete --message ID",
+    held.some((message) => message.state === "waiting" && !isSignal(message)) &&
       "A waiting message is delivered when a node runs a release that can read it.",
     ...crons.map(
       ({ failed, name }) =>

@@ -9,10 +9,10 @@ import { Jobs, Requests, Runs, Steps } from "../storage/collections.ts"
 
 const amountsOf = (bytes: number) => ({ maxBytes: bytes, maxDocuments: 0, memory: 0 })
 
-/** Returns a function that takes a summary as a sample, and adds the forecast to it. */
+/** Returns a function that takes a summary as a sample, and adds the forecast to it. `signals` lack a run. */
 export const make = Effect.map(Database, ({ collections, host }) => {
   let history = Forecast.empty
-  return Effect.fnUntraced(function* (summary: WorkSummary) {
+  return Effect.fnUntraced(function* (summary: WorkSummary, signals: number) {
     const { crons, queues, space, workflows } = summary
     const sizes = new Map((yield* collections).map((each) => [each.name, each]))
     /** Takes each failed item for an average one. The first collection has one document for each item. */
@@ -38,6 +38,7 @@ export const make = Effect.map(Database, ({ collections, host }) => {
             Steps
           )
         ],
+        ["signals", sizeOf([signals], Runs, Steps)],
         [
           "cron runs",
           sizeOf(

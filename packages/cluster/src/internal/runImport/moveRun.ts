@@ -94,13 +94,16 @@ const putStep = (step: Store.Step, how: "set" | "setOnInsert") => {
 const lengthOf = (operations: ReadonlyArray<SingleOperation>) => JSON.stringify(operations).length
 
 /** For requests without a run, and for the second start of a run that the journal has. */
-const mergeOf = ({ entity }: OldRun, all: ReadonlyArray<Stored>, hasRun: boolean): Move => {
+const mergeOf = (old: OldRun, all: ReadonlyArray<Stored>, hasRun: boolean): Move => {
+  const { entity, executionId: id, workflow } = old
   const { isCancelled, signals } = waitsOf(entity, all)
   const sinceMs = all.reduce((ms, { document }) => Math.max(ms, timeOf(document._id)), 0)
   return {
     steps: signals.map((signal) => putStep(signal, "setOnInsert")),
     last: [
-      ...(hasRun || signals.length === 0 ? [] : [Store.markOrphan(entity, sinceMs)]),
+      ...(hasRun || signals.length === 0
+        ? []
+        : [Store.markOrphan({ _id: entity, id, workflow }, sinceMs)]),
       ...(isCancelled ? Store.cancellationOf(entity, "safe") : [Store.wake([entity])])
     ]
   }

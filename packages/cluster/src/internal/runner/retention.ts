@@ -130,7 +130,8 @@ const makeExpire = Effect.fnUntraced(function* (options: Options) {
     const ended = { isPending: false }
     const types = yield* valuesOf(documents, Requests, ended, "entityType", "finishedAt")
     for (const type of types) if (type.startsWith(cronPrefix)) yield* deleteCronRuns(type, nowMs)
-    if (keepMs === Infinity) return Infinity
+    const isUnmarking = (yield* sweep(retention.toUnmark, { beforeMs: Infinity, hasNews })) === 0
+    if (keepMs === Infinity) return isUnmarking ? 0 : Infinity
     const pass = { beforeMs: nowMs - keepMs, hasNews }
     const ofEntities = types.filter(
       (type) => !type.startsWith(cronPrefix) && !type.startsWith(workflowPrefix)
@@ -140,7 +141,7 @@ const makeExpire = Effect.fnUntraced(function* (options: Options) {
       yield* sweepAll(ofEntities.map(messagesTo), pass),
       yield* sweepAll(yield* jobRetention.toDelete("completed"), pass)
     )
-    return nextEndMs === 0 ? 0 : nextEndMs + keepMs
+    return nextEndMs === 0 || isUnmarking ? 0 : nextEndMs + keepMs
   })
 })
 

@@ -21,6 +21,10 @@ export const interruptSignal = "Workflow/InterruptSignal"
 /** `DurableDeferred.raceAll` stores its outcome in a deferred with this prefix. */
 export const racePrefix = "raceAll/"
 
+/** Whether the deferred is that of a sleep, a job or a race, and so no signal of the program. */
+export const isEffectsDeferred = (name: string): boolean =>
+  [sleepPrefix, jobPrefix, racePrefix].some((prefix) => name.startsWith(prefix))
+
 /** The durable sleeps of an old run (`runImport`) are requests to the entity of this type that has the run's id. */
 export const timerType = "Workflow/-/DurableClock"
 /** The field of an old run's payload that names its first parent. */

@@ -117,6 +117,7 @@ export const make = Effect.fnUntraced(function* (
       Effect.forEach(names, (name) => summarizeOne(name, counts))
     ),
     list,
+    orphans: retention.orphans,
     describe: (reference: Reference) =>
       Effect.flatMap(find(reference), ({ document }) =>
         describeRun(store, document, registered.get(document.workflow))

@@ -19,6 +19,8 @@ import { CurrentReplay } from "./replay.ts"
 /** A fiber without a parent, and all that it forks. */
 interface Branch {
   readonly root: AnyFiber
+  /** The fiber that runs its race. */
+  readonly starter: AnyFiber | undefined
   readonly outer: Branch | undefined
   isInRace: boolean
 }
@@ -29,7 +31,7 @@ const supervisor: Supervisor = {
   onStart: (fiber, parent) => {
     const starter = parent ?? Fiber.getCurrent()
     const outer = starter && branches.get(starter)
-    if (parent === undefined) branches.set(fiber, { root: fiber, outer, isInRace: false })
+    if (parent === undefined) branches.set(fiber, { root: fiber, starter, outer, isInRace: false })
     else if (outer !== undefined) branches.set(fiber, outer)
   },
   onBlock: (_, blockedOn) => {
@@ -58,6 +60,13 @@ export const unrivalled = <A, E, R>(branch: Effect.Effect<A, E, R>): Effect.Effe
 
 const isInRace = (branch: Branch | undefined): boolean =>
   branch !== undefined && (branch.isInRace || isInRace(branch.outer))
+
+/** Whether `fiber` belongs to a branch of the race that the fiber `race` runs, at any depth. */
+export const isPartOf = (race: AnyFiber, fiber: AnyFiber): boolean => {
+  let branch = branches.get(fiber)
+  while (branch !== undefined && branch.starter !== race) branch = branch.outer
+  return branch !== undefined
+}
 
 type Kind = "step" | "signal" | "child workflow" | "message"
 

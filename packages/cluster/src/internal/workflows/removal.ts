@@ -6,6 +6,7 @@ import type { Fields } from "@distri/store/value/Value"
 import * as Effect from "effect/Effect"
 import * as Num from "effect/Number"
 import { fromLocalReplica } from "../storage/collections.ts"
+import { isEffectsDeferred } from "../storage/effectInternals.ts"
 import { shrink } from "./shrunk.ts"
 import * as Store from "./store.ts"
 
@@ -37,10 +38,21 @@ const deletionOf = (id: string, condition: object = {}): SingleOperation => ({
 const shrinkingOf = ({ document, rev }: FoundRun) =>
   Store.updateRun(document._id, { replace: shrink(document), ifRev: rev })
 
-/** A shrunk run keeps a long result, and knows its children, which an operator deletes with it. */
-const isKeptBy = ({ _id, result }: Store.Run, entry: string) =>
-  entry.startsWith(`${_id}/c`) ||
-  (result === undefined && entry === Store.stepId(_id, "x", "result"))
+type Entry = Pick<Store.Step, "_id" | "name">
+
+const idsOf = (entries: ReadonlyArray<Entry>) => entries.map(({ _id }) => _id)
+
+/**
+ * A shrunk run keeps a long result, and knows its children, which an operator deletes with it. It also keeps its
+ * signals, to recognize a repeat (WF136).
+ */
+const droppedBy = ({ _id: run, result }: Store.Run, entries: ReadonlyArray<Entry>) => {
+  const isKept = ({ _id, name }: Entry) =>
+    _id.startsWith(`${run}/c`) ||
+    (Store.isSignalId(_id) && !isEffectsDeferred(name)) ||
+    (result === undefined && _id === Store.stepId(run, "x", "result"))
+  return idsOf(entries.filter((entry) => !isKept(entry)))
+}
 
 const packed = (all: ReadonlyArray<Removal>) => {
   const packs: Array<Array<Removal>> = []
@@ -72,11 +84,11 @@ const makeAccess = Effect.gen(function* () {
         {
           collection: Store.steps,
           filter: { _id: wholeJournal(run) },
-          projection: { include: ["kind"] }
+          projection: { include: ["name"] }
         },
         { ...fromLocalReplica, limit: 1000, cursor }
       ),
-      ({ found, next }) => ({ ids: found.map(({ document }) => document["_id"] as string), next })
+      ({ found, next }) => ({ entries: found.map(({ document }) => document as Entry), next })
     )
   return { commit, pageOfJournal }
 })
@@ -104,8 +116,8 @@ export const make = Effect.gen(function* () {
     if (!(yield* commit([shrinkingOf(found)]))) return false
     let cursor: string | undefined
     do {
-      const { ids, next } = yield* pageOfJournal(run._id, cursor)
-      const $in = ids.filter((id) => isDeletion || !isKeptBy(run, id))
+      const { entries, next } = yield* pageOfJournal(run._id, cursor)
+      const $in = isDeletion ? idsOf(entries) : droppedBy(run, entries)
       if (!(yield* commit([check, deleteEntries({ $in })]))) return false
       cursor = next
     } while (cursor !== undefined)
@@ -119,12 +131,12 @@ export const make = Effect.gen(function* () {
       concurrency: runsPerBatch
     })
     const short = all.flatMap((found, at): Array<Removal> => {
-      const { ids, next } = journals[at]!
+      const { entries, next } = journals[at]!
       const { document, rev } = found
       if (next !== undefined) return []
       return isDeletion
-        ? [{ operation: deletionOf(document._id, { ifRev: rev }), entries: ids }]
-        : [{ operation: shrinkingOf(found), entries: ids.filter((id) => !isKeptBy(document, id)) }]
+        ? [{ operation: deletionOf(document._id, { ifRev: rev }), entries: idsOf(entries) }]
+        : [{ operation: shrinkingOf(found), entries: droppedBy(document, entries) }]
     })
     const counts = yield* Effect.forEach(packed(short), commitPack, { concurrency: 4 })
     const long = all.filter((_, at) => journals[at]!.next !== undefined)
@@ -139,9 +151,7 @@ export const make = Effect.gen(function* () {
     deleteOrphan: Effect.fnUntraced(function* ({ document, rev }: FoundRun) {
       const id = document._id.slice(0, -1)
       const mark = deletionOf(document._id, { ifRev: rev })
-      // The pair changes nothing, but refuses the batch if there is such a run.
-      const add = { _tag: "AddDocument", collection: Store.runs, document: { _id: id } } as const
-      const withSignals = [mark, add, deletionOf(id), deleteEntries(wholeJournal(id))]
+      const withSignals = [mark, ...Store.isAbsent(Store.runs, id), deleteEntries(wholeJournal(id))]
       const isThere = Store.updateRun(id, { max: { at: 0 } })
       return (yield* commit(withSignals)) || (yield* commit([mark, isThere]))
     })

@@ -8,6 +8,7 @@
  * ```
  */
 import type { WriteError } from "@distri/core/database/protocol/DatabaseError"
+import type { AnyFiber } from "@distri/core/effectInternals"
 import type { SingleOperation } from "@distri/store/command/Command"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -83,6 +84,10 @@ export class Replay {
   readonly names = new StepNames()
   /** The signals and children that it has found pending, by their id, with the name of a signal. */
   readonly missed = new Map<string, string | undefined>()
+  /** The id of the signal that each fiber awaits, until it gets that or its race ends. */
+  readonly waiters = new Map<AnyFiber, string>()
+  /** The run's `lost`, with the changes that are being written. */
+  readonly lost: Set<string>
   /** The jobs that its body has offered since the run was cancelled, and that were not added. */
   readonly heldBack = new Set<string>()
   /** Those of `missed` that have come since. */
@@ -129,6 +134,7 @@ export class Replay {
   constructor(run: Store.Run, definition: Definition, commit: Commit, leaseCheck: SingleOperation) {
     this.run = run
     this.claim = run.claim!
+    this.lost = new Set(run.lost)
     this.definition = definition
     this.leaseCheck = leaseCheck
     this.instance = WorkflowInstance.initial(definition.workflow, run.id)

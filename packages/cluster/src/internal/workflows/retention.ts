@@ -5,6 +5,7 @@ import type { Fields } from "@distri/store/value/Value"
 import * as Effect from "effect/Effect"
 import * as Sweep from "../storage/sweep.ts"
 import { oldestOpenMs } from "./census.ts"
+import * as Orphans from "./orphans.ts"
 import * as Removal from "./removal.ts"
 import { type EndState, endStates, expand, storedStatesOf } from "./shrunk.ts"
 import * as Store from "./store.ts"
@@ -37,7 +38,8 @@ const rangesOf = <E>(
 ) => states.flatMap(storedStatesOf).map((state) => rangeOf(state, visit))
 
 export const make = Effect.fnUntraced(function* (store: Store.Store) {
-  const { deleteOrphan, deleteRuns, shrinkRuns } = yield* Removal.make
+  const { deleteRuns, shrinkRuns } = yield* Removal.make
+  const orphans = yield* Orphans.make(store)
   const oldestOpen = yield* oldestOpenMs
   const getRun = (id: string) => Effect.map(store.getRun(id), (found) => found?.document)
 
@@ -51,8 +53,6 @@ export const make = Effect.fnUntraced(function* (store: Store.Store) {
       Effect.filter(page, ({ document }) => isFree(document, beforeMs), together),
       deleteRuns
     )
-  const deleteOrphans = (page: Page) =>
-    Effect.map(Effect.filter(page, deleteOrphan, together), ({ length }) => length)
 
   const sweepsByWorkflow = new Map<string, Sweep.Sweep>()
   const makeSweep = Effect.provideContext(Sweep.make, yield* Effect.context<Database>())
@@ -61,10 +61,10 @@ export const make = Effect.fnUntraced(function* (store: Store.Store) {
     deleteRuns,
     /** A parent needs only the result of its child. */
     toShrink: (state: Exclude<EndState, "failed">) => rangeOf(state, shrinkRuns),
-    toDelete: (beforeMs: number) => [
-      ...rangesOf(["completed", "cancelled"], (page) => deleteFree(page, beforeMs)),
-      rangeOf("orphan", deleteOrphans)
-    ],
+    toDelete: (beforeMs: number) =>
+      rangesOf(["completed", "cancelled"], (page) => deleteFree(page, beforeMs)),
+    orphans,
+    toUnmark: rangeOf("orphan", orphans.deleteStale),
     /** For `MessageRetention`: deletes the runs of one workflow, also failed ones, and returns how many. */
     deleteExpired: Effect.fnUntraced(function* (beforeMs: number, workflow: string) {
       const sweep = sweepsByWorkflow.get(workflow) ?? (yield* makeSweep)

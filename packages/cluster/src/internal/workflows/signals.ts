@@ -1,4 +1,9 @@
-/** Stores a signal in the journal of its run, and wakes that. The first signal of a name wins, and any other fails (WF136). */
+/**
+ * Stores a signal in the journal of its run, and wakes that. The first signal of a name wins, and any other fails (WF136).
+ *
+ * The outcome of a race is stored as a signal too. With it, the run notes the signals that have lost. Each of the two
+ * writes is refused if the other has come first, so no signal succeeds and then loses to a timeout (WF137).
+ */
 import { enclosing } from "@distri/core/functions/node/LocalMutations"
 import * as JsonMarks from "@distri/core/rpc/codec/jsonMarks"
 import * as Cause from "effect/Cause"
@@ -8,16 +13,18 @@ import * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
 import * as Schedule from "effect/Schedule"
 import type * as DurableDeferred from "effect/workflow/DurableDeferred"
-import { hasReason, retryTransient, toJson } from "../storage/collections.ts"
+import { hasReason, isDuplicate, retryTransient, toJson } from "../storage/collections.ts"
 import { interruptSignal, jobPrefix, racePrefix } from "../storage/effectInternals.ts"
 import { entityOfRun, shorten } from "../storage/envelopes.ts"
 import type { CheckQuota } from "../storage/quota.ts"
 import * as Transaction from "../storage/transaction.ts"
 import { orDie, type Write } from "./callers.ts"
 import type { Pass } from "./pass.ts"
+import { isPartOf } from "./races.ts"
 import { bodyOf, CurrentReplay, type Replay, retryMs } from "./replay.ts"
 import { hand, inPlace } from "./steps.ts"
 import * as Store from "./store.ts"
+import { graceMs } from "./underWay.ts"
 import { encodeExit, withSecrets } from "../storage/values.ts"
 
 interface Options {
@@ -35,7 +42,15 @@ interface Signal {
 }
 
 /** A branch that signals its own run may end its race, and so goes on before one that awaits the signal (WF64). */
-const headStartMs = 10
+export const headStartMs = 10
+/** A run remembers so many signals that have lost. */
+const lostMax = 1000
+/** A batch has 100 operations, and each loser takes two. */
+const losersMax = 40
+
+export const withLost = ({ lost }: Replay): Store.Changes => ({
+  set: { lost: [...lost].slice(-lostMax) }
+})
 
 /** Builds the engine's `deferredDone`. */
 export const make = ({ checkQuota, store, version, write }: Options) =>
@@ -71,29 +86,55 @@ export const make = ({ checkQuota, store, version, write }: Options) =>
       if (isBuffered) return yield* write(writes)
       const isAwaited = replay.missed.delete(_id)
       replay.isWoken ||= isAwaited
+      for (const [fiber, id] of replay.waiters) if (id === _id) replay.waiters.delete(fiber)
       // The outcome of a race is a step of its run, which a stale owner must not store.
-      const written = replay.underWay.during(replay.write(writes, exit.length))
-      yield* Effect.orElseSucceed(written, () => replay.cut())
+      const written = Effect.flatMap(endWaits(store, replay, name), ({ changes, checks }) =>
+        replay.write([...checks, ...writes], exit.length, changes)
+      )
+      // If a signal has come just now, the next replay decides the race again.
+      yield* Effect.catch(replay.underWay.during(written), (error) =>
+        Effect.sync(() => (isDuplicate(error) ? replay.halt() : replay.cut()))
+      )
       if (isAwaited) yield* replay.wakeAfter(headStartMs, _id, name)
       if (name.startsWith(racePrefix)) yield* inPlace((place) => hand(place, _id))
       return
     }
     yield* Effect.retry(checkQuota(true), Schedule.spaced(retryMs))
     // The run may start later, or never.
-    const asOrphan = retryTransient(
-      write([...writes, Store.markOrphan(run, startedAt)], exit.length)
-    )
+    const mark = Store.markOrphan({ _id: run, id: executionId, workflow: workflowName }, startedAt)
+    const asOrphan = retryTransient(write([...writes, mark], exit.length))
     if (isBuffered) return yield* Effect.andThen(check, asOrphan)
     const exists = Store.updateRun(run, {
       inc: { signals: 1 },
-      ...(!isInternal && { if: { ended: null } })
+      ...(!isInternal && { if: { ended: null, lost: { $ne: Store.shortId(_id) } } })
     })
-    yield* retryTransient(write([exists, ...writes], exit.length)).pipe(
+    const send = retryTransient(write([exists, ...writes], exit.length)).pipe(
       Effect.catchIf(hasReason("DocumentNotFound"), () => asOrphan),
       Effect.catchIf(hasReason("ConditionFailed"), () => Effect.void)
     )
-    yield* check
+    yield* Effect.repeat(Effect.andThen(send, check), { while: (may) => may === "may be sent" })
   }, orDie)
+
+/** Ends the waits of the race that this fiber has run, if `name` is its outcome. Returns what to store with that. */
+const endWaits = Effect.fnUntraced(function* (store: Store.Store, replay: Replay, name: string) {
+  const { lost, missed, waiters } = replay
+  const race = yield* Effect.fiber
+  const ids = new Set<string>()
+  for (const [fiber, id] of name.startsWith(racePrefix) ? waiters : [])
+    if (isPartOf(race, fiber) && waiters.delete(fiber)) ids.add(id)
+  for (const id of waiters.values()) ids.delete(id)
+  if (ids.size === 0) return { checks: [], changes: undefined }
+  for (const id of ids) {
+    missed.delete(id)
+    lost.add(Store.shortId(id))
+  }
+  // One that was stored before this replay would refuse the outcome in each replay.
+  const pending = yield* Effect.filter([...ids].slice(0, losersMax), (id) =>
+    Effect.map(store.getStep(id), (step) => step === undefined || replay.isWoken)
+  )
+  const checks = pending.flatMap((id) => Store.isAbsent(Store.steps, id))
+  return { checks, changes: withLost(replay) }
+})
 
 const refuseIfEnclosed = Effect.fnUntraced(function* (name: string) {
   const kind = yield* enclosing
@@ -102,25 +143,39 @@ const refuseIfEnclosed = Effect.fnUntraced(function* (name: string) {
   return yield* Effect.die(new Error(mistake))
 })
 
-/** Dies if the run has another signal of this name, or has ended without one. `exit` is the signal's JSON. */
+/**
+ * Dies if the run has another signal of this name, or can no longer get one. `exit` is the signal's JSON. After a lost
+ * race, it waits while the run is in a step, because the body may await the signal again, as after a reminder.
+ */
 const checkEffect = Effect.fnUntraced(function* (store: Store.Store, signal: Signal, exit: string) {
   const { deferredName: name, executionId, workflowName } = signal
   const id = entityOfRun(workflowName, executionId)
-  const refuse = (conflict: string) =>
+  const refuse = (conflict: string, unless = "") =>
     Effect.die(
       new Error(
-        `the run ${executionId} of ${workflowName} ${conflict}, so the signal ${name} has no effect; if that is expected, handle it with Effect.catchDefect`
+        `the run ${executionId} of ${workflowName} ${conflict}, so the signal ${name} has no effect${unless}; if that is expected, handle it with Effect.catchDefect`
       )
     )
   // A replay repeats the signals of its body, perhaps with the schema of a later release, or after the run has shrunk.
   const isReplayed = bodyOf(yield* Effect.context<never>()) !== undefined
-  const first = yield* store.getStep(Store.stepId(id, "s", name))
-  if (first !== undefined)
-    return first.exit === exit || isReplayed
-      ? undefined
-      : yield* refuse("has got another value first")
-  const run = (yield* store.getRun(id))?.document
-  if (run?.ended !== undefined && !(run.isShrunk && isReplayed)) yield* refuse("has ended")
+  const step = Store.stepId(id, "s", name)
+  for (let waitedMs = 0; ; waitedMs += retryMs) {
+    // The run is read first, so that a signal which has ended it is seen.
+    const run = (yield* store.getRun(id))?.document
+    const first = yield* store.getStep(step)
+    if (first !== undefined)
+      return first.exit === exit || isReplayed
+        ? undefined
+        : yield* refuse("has got another value first")
+    // An earlier release has dropped the signals of a run that it has shrunk.
+    if (run?.isShrunk)
+      return isReplayed ? undefined : yield* refuse("has ended", " unless it has had it before")
+    if (run?.ended !== undefined) return yield* refuse("has ended")
+    if (run?.lost?.includes(Store.shortId(step)) !== true) return "may be sent"
+    if (run.state !== "running" || waitedMs >= graceMs)
+      return yield* refuse("has ended its race with another branch")
+    yield* Effect.sleep(retryMs)
+  }
 })
 
 /** The result of a job that does not fit its schema, or is too large, becomes a defect, as that of an activity does (WF80). */

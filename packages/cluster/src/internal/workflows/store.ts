@@ -32,7 +32,7 @@ export type Run = {
   readonly id: string
   /** The owner of this shard takes the run when it is due and has no owner. */
   readonly shard: string
-  /** `orphan` is no run. It marks the signals of a run that does not exist, for retention. */
+  /** `orphan` is no run. It marks the signals of a run that does not exist (WF138). */
   readonly state: RunState | "orphan"
   /** `LEASE/NUMBER`, new for each replay. Null while the run has no owner. */
   readonly claim: string | null
@@ -65,6 +65,8 @@ export type Run = {
   /** Of a waiting run: the process that could not read it. */
   readonly by?: string
   readonly awaits?: ReadonlyArray<string>
+  /** The signals that have lost a race, and that it has not awaited since (WF137). Each is a `shortId`. */
+  readonly lost?: ReadonlyArray<string>
   readonly crashes?: number
   readonly strikes?: number
   /** A release began it that neither refused a name used twice nor recorded compensations. */
@@ -118,6 +120,8 @@ export const stepId = (
   kind: "a" | "s" | "t" | "c" | "j" | "x",
   name: string
 ): string => (isPlain.test(name) ? `${run}/${kind}/${name}` : `${run}/${kind}#${hashOf(name)}`)
+
+export const shortId = (step: string): string => hashOf(step).slice(0, 12)
 
 export const runOf = (step: string): string => step.slice(0, step.indexOf("/"))
 
@@ -189,8 +193,16 @@ export const cancellationOf = (id: string, cancel: "safe" | "now"): Array<Single
 ]
 
 /** Notes that `run`, which may not exist, has got a signal at `at`. */
-export const markOrphan = (run: string, at: number): SingleOperation =>
-  updateRun(`${run}?`, { set: { state: "orphan", claim: null, at }, upsert: true })
+export const markOrphan = (run: Pick<Run, "_id" | "id" | "workflow">, at: number) => {
+  const { _id, ...names } = run
+  return updateRun(`${_id}?`, { set: { ...names, state: "orphan", claim: null, at }, upsert: true })
+}
+
+/** The pair changes nothing, but refuses its batch if the document exists. */
+export const isAbsent = (collection: string, id: string): Array<SingleOperation> => [
+  { _tag: "AddDocument", collection, document: { _id: id } },
+  { _tag: "DeleteDocument", collection, id }
+]
 
 /** Puts a short text into the run, and a long one into its journal. */
 export const placeText = (run: string, field: "payload" | "result", text: string) => {

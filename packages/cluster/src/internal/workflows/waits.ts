@@ -12,10 +12,11 @@ import * as Option from "effect/Option"
 import type { DurableClock } from "effect/workflow/DurableClock"
 import type * as DurableDeferred from "effect/workflow/DurableDeferred"
 import * as Workflow from "effect/workflow/Workflow"
-import { racePrefix } from "../storage/effectInternals.ts"
+import { isEffectsDeferred, racePrefix } from "../storage/effectInternals.ts"
 import { shorten } from "../storage/envelopes.ts"
 import * as Transaction from "../storage/transaction.ts"
 import type { Replay } from "./replay.ts"
+import { headStartMs, withLost } from "./signals.ts"
 import * as Steps from "./steps.ts"
 import * as Store from "./store.ts"
 import { parseExit } from "../storage/values.ts"
@@ -33,6 +34,8 @@ export const make = ({ store, version }: Options) => {
     const { name } = deferred
     // Before the read, so that no signal falls in between.
     if (!name.startsWith(racePrefix)) replay.missed.set(id, name)
+    if (replay.lost.size > 0 && !replay.pass && replay.lost.delete(Store.shortId(id)))
+      yield* Effect.orElseSucceed(replay.write([], 0, withLost(replay)), () => replay.cut())
     const signal = yield* store.getStep(id)
     const exit = yield* signal === undefined
       ? Effect.succeed(deadlineOf(replay, name) <= replay.run.now ? Exit.void : undefined)
@@ -50,6 +53,8 @@ export const make = ({ store, version }: Options) => {
     const entry = deadlineOf(replay, name) === Store.never ? id : sleepIdOf(replay, name)
     if (isRace && pass?.reopens(id) === true) return Option.none()
     if (pass !== undefined) yield* pass.admit(entry)
+    const fiber = yield* Effect.fiber
+    if (!isEffectsDeferred(name)) replay.waiters.set(fiber, id)
     const once = underWay.during(readOnce(replay, deferred, id))
     let exit = yield* once
     if (exit === undefined && !isRace) {
@@ -57,9 +62,16 @@ export const make = ({ store, version }: Options) => {
       if (yield* awaitInMemory(place, id, deadlineOf(replay, name))) exit = yield* once
       if (exit === undefined) yield* park(replay, id, name)
     }
+    if (exit !== undefined && instance !== replay.instance && !place.isInActivity && !pass) {
+      // The other branches of its race begin, so that their signals count as lost. One that has come beats a sleep.
+      const mayLose = entry !== id && replay.run.signals > 0
+      yield* underWay.during(mayLose ? Effect.sleep(headStartMs) : Effect.yieldNow)
+    }
     if (replay.isHalted) return yield* Workflow.suspend(instance)
-    if (exit !== undefined) yield* Steps.hand(place, entry, true)
-    return Option.fromUndefinedOr(exit)
+    if (exit === undefined) return Option.none()
+    yield* Steps.hand(place, entry, true)
+    replay.waiters.delete(fiber)
+    return Option.some(exit)
   })
 
   const sleep = Effect.fnUntraced(function* (replay: Replay, { deferred, duration }: DurableClock) {

@@ -67,7 +67,7 @@ export const RunDetail = Schema.Struct({
 /** @category models */
 export type RunDetail = typeof RunDetail.Type
 
-/** A held message to an entity or a cron job. @category schemas */
+/** A held message to an entity or a cron job, or the signals to a run that does not exist. @category schemas */
 export const HeldMessage = Schema.Struct({
   id: Schema.String,
   entityType: Schema.String,
@@ -203,7 +203,7 @@ export const WorkSummary = Schema.Struct({
   crons: Schema.Array(CronSummary),
   /** Stored messages of all kinds that are due and not held, and since when the oldest is. */
   backlog: Schema.Struct({ messages: Schema.Int, oldestAt: optional(Schema.Date) }),
-  /** The 100 oldest of `heldCount`. Held runs are counted under `workflows`. */
+  /** The 100 oldest of `heldCount`, with signals last. Held runs are counted under `workflows`. */
   held: Schema.Array(HeldMessage),
   heldCount: Schema.Int,
   /** New work is refused at `bytesMax`. Without `keepFinishedMs`, finished work stays. */

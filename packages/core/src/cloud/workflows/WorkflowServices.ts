@@ -101,7 +101,7 @@ export class SteerRun extends Service.make("distri/SteerRun", {
 
 /**
  * Delivers a held message again, or deletes it. Its caller then gets a defect. The `id` `ClusterCron/NAME` means all
- * failed runs of that cron job.
+ * failed runs of that cron job, and `Workflow/NAME` all signals to missing runs of that workflow.
  *
  * @category protocols
  */
