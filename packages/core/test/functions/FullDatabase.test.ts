@@ -2,7 +2,7 @@
 import { assert } from "@effect/vitest"
 import { Effect, Schema } from "effect"
 import { onPostgres } from "../../../harness/tags.ts"
-import { Collection, db } from "../../src/index.ts"
+import { Collection, Database, db } from "../../src/index.ts"
 import { redirect } from "../../src/rpc/RequestContext.ts"
 import { bodyOf, type Cloud, Items, items, Run, tagOf, test } from "./mutations.ts"
 
@@ -169,6 +169,31 @@ for (const size of [1, 3])
         assert.deepEqual(yield* write, yield* write)
         yield* Effect.andThen(small.delete("second"), small.add({ _id: "first", text }))
       }
+    },
+    { size }
+  )
+
+for (const size of [1, 3])
+  onPostgres(test)(
+    `[FN70] with ${size} nodes, the direct writes that lose a race for room work once there is room`,
+    function* ({ client, run }) {
+      const small = client.collection(Small)
+      yield* small.create
+      const writes = ["a", "b", "c"].map((_id) =>
+        client.documents.execute(
+          { _tag: "AddDocument", collection: "small", document: { _id, text } },
+          { idempotencyKey: _id }
+        )
+      )
+      const repeatAll = Effect.all(writes.map(Effect.isSuccess), { concurrency: 3 })
+      const countWritten = Effect.map(repeatAll, (all) => all.filter(Boolean).length)
+      assert.deepEqual([yield* countWritten, yield* countWritten], [1, 1])
+      // Until a key has to be freed, the cloud can roll back.
+      assert.equal(yield* run(bodyOf(Database.useSync(({ host }) => host!.current().language))), 5)
+      yield* small.deleteAll({})
+      assert.equal(yield* countWritten, 2)
+      yield* client.documents.execute({ _tag: "AlterCollection", collection: "small", indexes: [] })
+      assert.deepEqual([yield* countWritten, yield* small.count()], [3, 2])
     },
     { size }
   )

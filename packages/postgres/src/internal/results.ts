@@ -38,6 +38,8 @@ export const needsOf = (commands: ReadonlyArray<Command>, known = State.empty.se
     if (operation._tag === "CommitMutations")
       for (const { key } of operation.mutations)
         needs.push({ command, kind: "key", name: nameOf(key) })
+    if (operation._tag === "ExpireKeys")
+      for (const name of operation.names) needs.push({ command, kind: "key", name })
     if (sender._tag === "Key") needs.push({ command, kind: "key", name: keyName(sender) })
     if (sender._tag !== "Session") continue
     const session = needSession(sender.session)
@@ -180,12 +182,10 @@ export const keyRow = (name: string, stored: State.StoredResult) => {
 
 /** Adds the rows for what has changed between `before`, which was recalled, and `after`. */
 export const addRows = (rows: Write.Rows, before: Recalled, after: State.State): void => {
-  for (const [name, stored] of Tree.entries(after.keys)) {
-    const old = Tree.get(before.keys, name)
-    if (stored === old) continue
-    if (old !== undefined) rows.removeKeys.push([encodeKey(name), old.index])
-    rows.keys.push(keyRow(name, stored))
-  }
+  for (const [name, old] of Tree.entries(before.keys))
+    if (old !== Tree.get(after.keys, name)) rows.removeKeys.push([encodeKey(name), old.index])
+  for (const [name, stored] of Tree.entries(after.keys))
+    if (stored !== Tree.get(before.keys, name)) rows.keys.push(keyRow(name, stored))
   for (const [name, session] of Tree.entries(after.sessions)) {
     const old = Tree.get(before.sessions, name)
     if (session === old) continue

@@ -27,6 +27,7 @@ export const make = Effect.fnUntraced(function* (
   const language = yield* LanguageGate.make(Propose.single(append, replica, pacer), replica)
   const cascadeGate = yield* CascadeGate.makeSlot
   const throttle = Throttle.make(yield* Clock.Clock)
+  const single = Propose.single((batch) => propose(batch), replica, pacer)
 
   // In the order in which they run.
   const checks: ReadonlyArray<Propose.Check> = [
@@ -35,7 +36,7 @@ export const make = Effect.fnUntraced(function* (
     FileGate.make((holds) => commit(holds), random.ulid),
     language.check,
     yield* ScanLimit.make(replica, pacer, maxScanned),
-    yield* CollectionLimits.make(replica, pacer),
+    yield* CollectionLimits.make(replica, pacer, single),
     cascadeGate
   ]
 

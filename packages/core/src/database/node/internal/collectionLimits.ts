@@ -1,68 +1,63 @@
 /**
- * Refuses a write with an idempotency key before the append if its collection is full. The log would store the
- * refusal under the key, and so repeat it after there is room again (FN70).
+ * Lets a write with an idempotency key succeed once its collection has room again (FN70).
  *
- * **Gotcha**: the log still does so if another write fills the collection between this check and the append.
+ * The log stores `CollectionFull` under the key, like every refusal. If a write gets that refusal although there is
+ * room by now, this deletes the key, and appends the write again.
+ *
+ * **Gotcha**: `ExpireKeys` enables language 6. While a node lacks that, the refusal stays.
  */
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import { applyOperation } from "@distri/store/apply/apply"
 import * as Draft from "@distri/store/apply/Draft"
-import type { Operation, UserOperation } from "@distri/store/command/Command"
-import type { State } from "@distri/store/state/State"
+import type { UserOperation } from "@distri/store/command/Command"
+import type { Result as StoreResult } from "@distri/store/command/Result"
+import { keyName } from "@distri/store/state/resultFingerprints"
 import * as Tree from "@distri/store/tree/Tree"
 import { ReplicatedLog } from "../../../log/ReplicatedLog.ts"
 import type { Pacer } from "../../caller/internal/pacer.ts"
-import { reject } from "../../protocol/internal/refusals.ts"
-import { type Check, isRetry, type Proposal, proposeValid } from "./propose.ts"
+import type { WriteError } from "../../protocol/DatabaseError.ts"
+import type { Batch, Check, Proposal, Single } from "./propose.ts"
 import type { Replica } from "./replica.ts"
-import { isSystemCollection } from "./systemCollections.ts"
 
-export const make = Effect.fnUntraced(function* (replica: Replica, pacer: Pacer) {
+export const make = Effect.fnUntraced(function* (replica: Replica, pacer: Pacer, propose: Single) {
   const { barrier, documents } = yield* ReplicatedLog
   const run = documents?.run ?? pacer.run
-  const isAtRisk = ({ command: { operation, sender } }: Proposal) =>
-    sender._tag === "Key" && mayFill(replica.current(), operation)
 
-  const refusalIn = Effect.fnUntraced(function* (state: State, { command }: Proposal) {
-    const result = yield* run(() =>
-      applyOperation(Draft.dryRun(state), command.operation as UserOperation)
-    )
-    if (result._tag === "Written") return undefined
-    const { _tag } = result._tag === "BatchRefused" ? result.reason : result
-    return _tag !== "CollectionFull" || (yield* isRetry(documents, state, command.sender))
-      ? undefined
-      : result
+  /** Returns whether the write should be appended again. */
+  const freeKey = Effect.fnUntraced(function* ({ command, id }: Proposal, batch: Batch) {
+    if (command.sender._tag !== "Key") return false
+    const name = keyName(command.sender)
+    // This replica may lack the delete that has made room.
+    const state = yield* Effect.flatMap(barrier, replica.awaitApplied)
+    const stored = Tree.get(documents ? yield* documents.recall([name]) : state.keys, name)
+    // Another repeat was faster.
+    if (stored === undefined || !isFull(stored.result)) return true
+    const operation = command.operation as UserOperation
+    if (isFull(yield* run(() => applyOperation(Draft.dryRun(state), operation)))) return false
+    const expiry = { _tag: "ExpireKeys", names: [name], indexMax: stored.index } as const
+    yield* propose(expiry, { _tag: "System" }, `${id}/${stored.index}`, batch.timeout, batch.caller)
+    return true
   })
-  /** If the log is unavailable, the append tells what became of the write. */
-  const check = Effect.fnUntraced(
-    function* (proposal: Proposal, timeoutMs: number) {
-      if (!isAtRisk(proposal) || !(yield* refusalIn(replica.current(), proposal)))
-        return Result.succeed(proposal)
-      // This replica may lack the delete that has made room, or the first attempt of this write.
-      const latest = yield* Effect.timeout(Effect.flatMap(barrier, replica.awaitApplied), timeoutMs)
-      const refusal = yield* refusalIn(latest, proposal)
-      return refusal ? reject(refusal) : Result.succeed(proposal)
-    },
-    (checking, proposal) => Effect.orElseSucceed(checking, () => Result.succeed(proposal))
-  )
+
   return {
-    appliesTo: ({ proposals }) => proposals.some(isAtRisk),
+    appliesTo: ({ kind, proposals }) =>
+      kind === "single" && proposals[0]!.command.sender._tag === "Key",
     run: (batch, next) =>
-      Effect.flatMap(
-        Effect.forEach(batch.proposals, (each) =>
-          check(each, Duration.toMillis(batch.timeout) / 4)
-        ),
-        (checked) => proposeValid(next, checked, batch)
-      )
+      Effect.flatMap(next(batch), (results) => {
+        const result = results[0]!
+        if (Result.isSuccess(result) || !isFull(result.failure)) return Effect.succeed(results)
+        const timeout = Duration.toMillis(batch.timeout) / 4
+        return Effect.timeout(freeKey(batch.proposals[0]!, batch), timeout).pipe(
+          Effect.orElseSucceed(() => false),
+          Effect.flatMap((isFree) =>
+            isFree ? next({ ...batch, timeout: 2 * timeout }) : Effect.succeed(results)
+          )
+        )
+      })
   } satisfies Check
 })
 
-const mayFill = (state: State, operation: Operation): boolean => {
-  if (operation._tag === "Batch") return operation.operations.some((each) => mayFill(state, each))
-  if (!("collection" in operation) || isSystemCollection(operation.collection)) return false
-  const { bytesMax, documentsMax } =
-    Tree.get(state.collections, operation.collection)?.options ?? {}
-  return (bytesMax ?? documentsMax) !== undefined && /^(?:Add|Update)Document/.test(operation._tag)
-}
+const isFull = (result: StoreResult | WriteError): boolean =>
+  (result._tag === "BatchRefused" ? result.reason : result)._tag === "CollectionFull"
