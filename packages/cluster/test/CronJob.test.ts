@@ -192,27 +192,31 @@ it.effect.each([
 
 for (const [expression, zone, from, expected] of [
   ["1,30,59 1,2 * * *", "Australia/Lord_Howe", "10-03T15:28:50", "15:29 15:30 15:31"],
-  ["0,1,59 1,2 * * *", "Europe/Berlin", "03-29T00:58:50", "00:59 01:00 01:01"]
+  ["0,1,59 1,2 * * *", "Europe/Berlin", "03-29T00:58:50", "00:59 01:00 01:01"],
+  // It starts after the first of the times that are left out.
+  ["0,1,2 2 * * *", "Europe/Berlin", "03-29T01:00:10", "01:01 01:02"]
 ] as const)
-  long(simulated)(`[WF39] a cron job loses no time when the clocks go forward in ${zone}`, () =>
-    Clock.clockWith((clock) => {
-      const shiftMs =
-        DateTime.makeUnsafe(`2026-${from}Z`).epochMilliseconds - clock.currentTimeMillisUnsafe()
-      const nowMs = () => clock.currentTimeMillisUnsafe() + shiftMs
-      const shifted: Clock.Clock = Object.create(clock, {
-        currentTimeMillisUnsafe: { value: nowMs },
-        currentTimeMillis: { value: Effect.sync(nowMs) },
-        monotonicTimeNanosUnsafe: { value: () => clock.monotonicTimeNanosUnsafe() },
-        sleep: { value: clock.sleep.bind(clock) }
+  long(simulated)(
+    `[WF39] a cron job loses no time of ${expression} when the clocks go forward`,
+    () =>
+      Clock.clockWith((clock) => {
+        const shiftMs =
+          DateTime.makeUnsafe(`2026-${from}Z`).epochMilliseconds - clock.currentTimeMillisUnsafe()
+        const nowMs = () => clock.currentTimeMillisUnsafe() + shiftMs
+        const shifted: Clock.Clock = Object.create(clock, {
+          currentTimeMillisUnsafe: { value: nowMs },
+          currentTimeMillis: { value: Effect.sync(nowMs) },
+          monotonicTimeNanosUnsafe: { value: () => clock.monotonicTimeNanosUnsafe() },
+          sleep: { value: clock.sleep.bind(clock) }
+        })
+        return Effect.gen(function* () {
+          const { deploy, logs } = yield* makeCloud()
+          const times: Array<string> = []
+          const note = (at: DateTime.Zoned) =>
+            Effect.sync(() => void times.push(DateTime.formatIso(at).slice(11, 16)))
+          yield* deploy(CronJob.make("report", expression, { zone }, note))
+          yield* Effect.sleep("150 seconds")
+          assert.deepEqual([times.join(" "), logs], [expected, []])
+        }).pipe(Effect.provideService(Clock.Clock, shifted))
       })
-      return Effect.gen(function* () {
-        const { deploy, logs } = yield* makeCloud()
-        const times: Array<string> = []
-        const note = (at: DateTime.Zoned) =>
-          Effect.sync(() => void times.push(DateTime.formatIso(at).slice(11, 16)))
-        yield* deploy(CronJob.make("report", expression, { zone }, note))
-        yield* Effect.sleep("150 seconds")
-        assert.deepEqual([times.join(" "), logs], [expected, []])
-      }).pipe(Effect.provideService(Clock.Clock, shifted))
-    })
   )

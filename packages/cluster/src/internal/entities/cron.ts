@@ -121,14 +121,20 @@ export const make = Effect.fnUntraced(function* (ownership: Ownership, failures:
     else if (times.length > 0) yield* report(name, id, `${describeTimes(times)}, ${becauseLate}`)
   })
 
-  const prepare = ({ protocol, type }: Parameters<Guard>[1]) => {
+  const prepared = new Map<string, Pick<Run, "entity" | "schedule">>()
+  const prepare = (entity: Run["entity"]) => {
+    const { protocol, type } = entity
     const schedule = Context.getOrUndefined(protocol.annotations, ClusterCron.CronSchedule)
     if (schedule === undefined) return Effect.void
+    prepared.set(type, { entity, schedule })
     const name = type.slice(cronPrefix.length)
     return Effect.andThen(liftDefaultLimit(name, schedule), fixZone(name, schedule))
   }
   return {
     prepare,
+    /** Follows a singleton. That of a cron job has the name of its entity, and schedules the first run. */
+    afterSingleton: (name: string) =>
+      Effect.suspend(() => (prepared.has(name) ? sendLostTime(prepared.get(name)!) : Effect.void)),
     guard: guardOf((each) => Effect.andThen(run(each), sendLostTime(each))),
     skipCount: () => skipCount
   }
@@ -239,7 +245,10 @@ const send = (entity: Run["entity"], time: Date) =>
   }).pipe(Effect.sandbox, Effect.retry(Schedule.spaced("1 second")), Effect.orDie)
 
 /** Effect has scheduled the time that `Cron.next` gives. This adds an earlier one that it has missed (WF39). */
-const sendLostTime = ({ entity, schedule: { calculateNextRunFromPrevious, cron } }: Run) =>
+const sendLostTime = ({
+  entity,
+  schedule: { calculateNextRunFromPrevious, cron }
+}: Pick<Run, "entity" | "schedule">) =>
   Effect.flatMap(Clock.currentTimeMillis, (nowMs) => {
     const nextMs = nextTime(cron, nowMs)
     const isLost = !calculateNextRunFromPrevious && nextMs < Cron.next(cron, nowMs).getTime()

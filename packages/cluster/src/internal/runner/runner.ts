@@ -145,10 +145,16 @@ export const make = Effect.fnUntraced(function* (settings: Settings) {
   })
 
   const offer = flow(queues.store.offer, inEngine)
-  const guardSharding = (sharding: Sharding.Sharding["Service"]) => ({
+  const guardSharding = (sharding: Sharding.Sharding["Service"]): typeof sharding => ({
     ...sharding,
     ...Clients.guard(sharding, parts),
-    registerEntity: entities.register(sharding, cron)
+    registerEntity: entities.register(sharding, cron),
+    registerSingleton: (name, body, options) =>
+      sharding.registerSingleton(
+        name,
+        Effect.andThen(body, cron.afterSingleton(name) as Effect.Effect<void>),
+        options
+      )
   })
   const layer = Layer.effectDiscard(start).pipe(
     Layer.provideMerge([engine, Queues.layer({ ...queues.store, offer }, parts.queueSchemas)]),
