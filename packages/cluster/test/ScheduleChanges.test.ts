@@ -130,6 +130,21 @@ simulated("[WF112] a schedule that is created again does not overlap its running
   })
 )
 
+simulated("[WF112] a schedule that is created again waits for the late retry of its job", () =>
+  Effect.gen(function* () {
+    const Slow = Queue.make("ticks", Schema.String, { retrySchedule: Schedule.spaced("1 hour") })
+    const started: Array<string> = []
+    const work = (value: string) =>
+      Effect.suspend(() => (started.push(value), Effect.delay(Effect.fail("down"), 3000)))
+    const { mutate } = yield* start(() => Effect.void, Slow.consume(work, { concurrency: 4 }))
+    yield* Effect.andThen(mutate(Slow.schedule("a", "a", everySecond)), Effect.sleep(2000))
+    yield* Effect.andThen(mutate(Slow.unschedule("a")), Effect.sleep(4000))
+    yield* mutate(Effect.forEach(["a", "b"], (id) => Slow.schedule(id, id, everySecond)))
+    yield* Effect.sleep(3000)
+    assert.deepEqual(started, ["a", "b"])
+  })
+)
+
 simulated("[WF111] a payload that fits no job is refused, or pauses only its own schedule", () =>
   Effect.gen(function* () {
     const { documents, listed, log, mutate, runs } = yield* startWith()

@@ -22,7 +22,7 @@ import { noRoom } from "./fullDatabase.ts"
 import type { Offer, OperationsOfOffer } from "./offers.ts"
 import * as Occurrence from "./pure/Occurrence.ts"
 import { elementOf, lastJobOf, offerOf } from "./schedules.ts"
-import { earliestFirst, hashOfQueue, itemOf } from "./stored.ts"
+import { itemOf } from "./stored.ts"
 import { dueAt, timesOf } from "./timing.ts"
 
 const { collection } = Schedules
@@ -42,31 +42,6 @@ const readJobs = Effect.fnUntraced(function* (
   const found = wanted.length === 0 ? [] : yield* getAll(Jobs.collection, wanted, fromLocalReplica)
   return new Map(
     wanted.map((id, at) => [id as string | undefined, found[at]?.document as Job | undefined])
-  )
-})
-
-/** The `at` of a running job is the end of its lease, and that of a failed attempt is its retry. */
-const begunWithinMs = 10 * 60_000
-
-const isNew = ({ lastAt, overlap }: Schedule) => lastAt === undefined && overlap === "skip"
-
-/** A schedule that was deleted and created again takes over the job that had begun before (WF112). */
-const withBegunJobs = Effect.fnUntraced(function* (
-  { documents }: Database["Service"],
-  due: ReadonlyArray<Schedule>,
-  nowMs: number
-) {
-  const at = { $gt: dateOf(nowMs), $lte: dateOf(nowMs + begunWithinMs) }
-  const begun = new Map<string, Date>()
-  for (const name of new Set(due.filter(isNew).map(({ name }) => name))) {
-    const filter = { state: "pending", queue: hashOfQueue(name), at, occurrence: { $exists: true } }
-    const query = { collection: Jobs.collection, filter, sort: earliestFirst }
-    const { found } = yield* documents.read(query, { ...fromLocalReplica, limit: 1000 })
-    for (const { occurrence } of found.map(({ document }) => document as Job))
-      begun.set(hashOf(name, occurrence!.schedule), occurrence!.at)
-  }
-  return due.map((each) =>
-    isNew(each) && begun.has(each._id) ? { ...each, lastAt: begun.get(each._id)! } : each
   )
 })
 
@@ -114,10 +89,9 @@ const planOf = (schedule: Schedule, previous: Job | undefined, nowMs: number): P
 /** Returns for each schedule whether this runner has advanced it. */
 export const fire = Effect.fnUntraced(function* (
   parts: Parts,
-  schedules: ReadonlyArray<Schedule>,
+  due: ReadonlyArray<Schedule>,
   nowMs: number
 ) {
-  const due = yield* withBegunJobs(parts.database, schedules, nowMs)
   const lastJobs = due.map((schedule) =>
     schedule.overlap === "skip" ? lastJobOf(schedule) : undefined
   )

@@ -26,6 +26,7 @@ import { follow } from "./changes.ts"
 import type { Controller } from "./controlsView.ts"
 import { fire } from "./occurrences.ts"
 import type { OperationsOfOffer } from "./offers.ts"
+import * as OpenOccurrences from "./openOccurrences.ts"
 import * as Owners from "./owners.ts"
 
 const { collection } = Schedules
@@ -80,6 +81,7 @@ export const start = Effect.fnUntraced(function* (
   const { clock } = view
   const changed = Latch.makeUnsafe()
   const owners = yield* Owners.make((error) => report(database, error))
+  const withOpenJobs = yield* OpenOccurrences.make
   /** A schedule that is due before this time opens `changed`. */
   let sleepsUntilMs = Infinity
   /** The most schedules in one pass. It grows while this runner wins, and is 0 while it stands by. */
@@ -124,7 +126,9 @@ export const start = Effect.fnUntraced(function* (
     order = order === 1 && page.length >= pageSizeMin ? -1 : 1
     const owned = yield* owners.withoutOrphans(page)
     const due = isFull ? owned.map((each) => ({ ...each, overlap: "skip" as const })) : owned
-    const wins = (yield* fire(parts, due, nowMs)).filter((isWon) => isWon).length
+    const wins = (yield* fire(parts, yield* withOpenJobs(due), nowMs)).filter(
+      (isWon) => isWon
+    ).length
     pageSize = 2 * wins < due.length ? 0 : Math.min(8 * pageSize + pageSizeMin, idsPerFilterMax)
     return 0
   })
