@@ -1,10 +1,11 @@
 // @module-tag long
-import { Client, Collection, db, ListJobs, SummarizeWork } from "@distri/core"
+import { Client, Collection, Database, db, ListJobs, SummarizeWork } from "@distri/core"
 import { assert } from "@effect/vitest"
 import { Duration, Effect, Latch, Layer, Schema } from "effect"
 import { Activity } from "effect/workflow"
 import { simulated } from "../../harness/simulated.ts"
 import { checkpoint, CronJob, Queue, transact } from "../src/index.ts"
+import { claimsIdOf, Controls, scopeOf } from "../src/internal/jobs/controls.ts"
 import { eventually } from "./cloud.ts"
 import { inCronRun, inJob, inWorkflow, type Work } from "./places.ts"
 import { makeCloud, Notes, written } from "./runners.ts"
@@ -113,6 +114,67 @@ simulated(
       yield* Effect.sleep("20 seconds")
       assert.deepEqual(started, ["add", "add", "purge", "slow"])
     })
+)
+
+for (const [scope, limits] of [
+  ["queue", { limits: { running: 1 } }],
+  ["group", { group: () => "all", groupLimits: { running: 1 } }]
+] as const)
+  simulated(`[WF130] a last attempt that waits for room lends its slot of the ${scope}`, () =>
+    Effect.gen(function* () {
+      const Limited = Queue.make("limited", Schema.String, { maxAttempts: 1, ...limits })
+      const { deploy, run } = yield* makeCloud({ maxBytes: 100_000, nodes: 3 })
+      const isFull = Latch.makeUnsafe()
+      const events: Array<string> = []
+      const work = Effect.fnUntraced(function* (job: string) {
+        yield* isFull.await
+        if (job === "add") yield* transact(() => Effect.asVoid(addNote))
+        if (job === "purge") yield* transact(() => db(Notes).delete("ballast"))
+        events.push(job)
+        yield* Effect.sleep("5 seconds")
+        events.push("end")
+      })
+      yield* deploy(Limited.consume(work) as never)
+      for (const job of ["add", "add", "purge", "next"]) yield* run(Limited.offer(job))
+      yield* (yield* run(Client)).collection(Notes).add(ballast)
+      yield* Effect.andThen(isFull.open, Effect.sleep("45 seconds"))
+      assert.equal(events.join(" "), "purge end add end add end next end")
+      assert.deepEqual(yield* run(written), ["later", "later"])
+    })
+  )
+
+simulated("[WF130] only the jobs of its key wait behind a last attempt that lacks room", () =>
+  Effect.gen(function* () {
+    const { deploy, run } = yield* makeCloud({ maxBytes: 100_000 })
+    const { call, collection } = yield* run(Client)
+    const isFull = Latch.makeUnsafe()
+    const started: Array<string> = []
+    const add = transact(() => Effect.asVoid(addNote))
+    const work = (job: string) =>
+      Effect.andThen(isFull.await, () => (started.push(job), job === "a1" ? add : Effect.void))
+    yield* deploy(Once.consume(work) as never)
+    for (const id of ["a1", "a2", "b1"]) yield* run(Once.offer(id, { id, key: id[0]! }))
+    yield* collection(Notes).add(ballast)
+    yield* Effect.andThen(isFull.open, Effect.sleep("20 seconds"))
+    assert.deepEqual(started, ["a1", "b1"])
+    const list = (state: "waiting" | "pending") => call(ListJobs, { queue: "once", state })
+    assert.deepInclude((yield* list("waiting")).jobs[0], { id: "a1", waitsForRoom: true })
+    assert.deepInclude((yield* list("pending")).jobs[0], { id: "a2", waitsFor: "key" })
+  })
+)
+
+simulated("[WF95] each claim changes the revision that orders the claims of its queue", () =>
+  Effect.gen(function* () {
+    const Limited = Queue.make("limited", Schema.String, { limits: { running: 1 } })
+    const { deploy, run } = yield* makeCloud()
+    const { getAll } = yield* run(Database)
+    const revs = new Set<number>()
+    const read = getAll(Controls.collection, [claimsIdOf(scopeOf("limited"))])
+    yield* deploy(Limited.consume(() => Effect.map(read, ([found]) => revs.add(found!.rev))))
+    for (const job of ["a", "b", "c"])
+      yield* Effect.andThen(run(Limited.offer(job)), Effect.sleep("1 second"))
+    assert.equal(revs.size, 3)
+  })
 )
 
 simulated("[WF51] completed debounced jobs make room", () =>

@@ -50,10 +50,11 @@ export class QueueLimits {
     }
     const now = state()
     // The attempt of a process that has crashed never ends, but loses its claim.
-    const running = starts.filter(
-      ({ attempt: { claim, collection, id }, hasEnded }) =>
-        !hasEnded && now !== undefined && find(now, collection, id)?.["claim"] === claim
-    ).length
+    const running = starts.filter(({ attempt: { claim, collection, id }, hasEnded }) => {
+      const job = hasEnded || now === undefined ? undefined : find(now, collection, id)
+      // One that waits for room has lent its slot (WF130).
+      return job?.["claim"] === claim && Object(job["slot"]).claim !== claim
+    }).length
     if (running > (limits.running ?? Infinity))
       fail(`runs ${running} jobs at once, but its limit is ${limits.running}`)
     for (const { jobs, perMs } of limits.rates) {

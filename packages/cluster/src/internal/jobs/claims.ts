@@ -197,19 +197,20 @@ export class QueueClaims {
       }
       if (view.mayLackLanes || view.mayLackGroups)
         yield* Upkeep.assignLanes(controller, this.name, view, this.consumer)
-      const room = controls.roomOf(this.queue, limits, view.claimed.all.size)
+      const { running } = view
+      const room = controls.roomOf(this.queue, limits, running.length)
       if (room.jobs === 0) return waitFor(Math.min(room.waitMs, nextMs))
 
       view.lanes.wakeUntil(clock.now())
       const { version } = view.lanes
-      const running = groupLimits.running === undefined ? undefined : view.runningByGroup
+      const byGroup = groupLimits.running === undefined ? undefined : Planner.countByGroup(running)
       const planning = Planner.plan<Planned>({
         nowMs: clock.now(),
         // One more job than idle workers tells the other nodes that there is work for them.
         limit: Math.min(Math.max(idle + 1, backlog), room.jobs, ledger.jobsMax),
         lanes: view.lanes,
         turns: last.document.turns ?? [],
-        roomOf: (group) => controls.roomOf(group, groupLimits, running?.get(group) ?? 0)
+        roomOf: (group) => controls.roomOf(group, groupLimits, byGroup?.get(group) ?? 0)
       })
       let step = planning.next()
       while (!step.done)

@@ -38,6 +38,8 @@ export class Controls extends Collection.make(`${prefix}controls`, {
     /** The latest claim is apart, because only the log knows its time. */
     latest: optional(Schema.Struct({ count: Schema.Number, windowMs: Schema.Number })),
     latestAt: optional(Schema.Date),
+    /** Of a queue: grows with each claim, because an update that changes nothing keeps the revision. */
+    claims: optional(Schema.Number),
     /** By priority: the lane that was served last. */
     turns: optional(Schema.Array(Schema.String)),
     /** For operators: the options of the consumer that has started last. */
@@ -62,6 +64,9 @@ export const scopeOf = (queue: string, group?: string): string =>
 export const claimsIdOf = (scope: string): string => `${scope}/claims`
 export const updateOfClaims = (scope: string) =>
   ({ _tag: "UpdateDocument", collection, id: claimsIdOf(scope) }) as const
+/** Refused if another claim has committed since `last`. */
+export const claimOn = (queue: string, last: { readonly rev: number }) =>
+  ({ ...updateOfClaims(queue), ifRev: last.rev, inc: { claims: 1 } }) as const
 export const pauseIdOf = (scope: string): string => `${scope}/stop`
 
 /** The scope of a pause or hold. Undefined for another document. */

@@ -4,7 +4,7 @@ import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import { type Job, retryTransient } from "../storage/collections.ts"
 import { monotonicMs } from "../leases/runnerStorage.ts"
-import type { ClaimedJob } from "../storage/currentWork.ts"
+import type { ClaimedJob, Slot } from "../storage/currentWork.ts"
 import type { Consumer } from "./consumer.ts"
 import { followJobs } from "./changes.ts"
 
@@ -23,6 +23,7 @@ export interface Held {
   readonly decoded: ClaimedJob["decoded"]
   /** Whether the limits of its queue still allow the start. */
   mayStart?: () => Effect.Effect<boolean>
+  slot?: Slot
   /** Set if a pause or a limit has prevented the start. */
   isUnstarted?: boolean
   /** Set when `take` returns the job. */
@@ -103,6 +104,7 @@ export const makeLeases = Effect.fnUntraced(function* (
       ...held.job,
       decoded: held.decoded,
       claim: held.job.claim!,
+      heldSlot: held.slot,
       isLeased: Effect.map(monotonicMs, (nowMs) => nowMs - held.renewedAtMs < leaseMs)
     }),
     /** Waits until another worker may have the job, or an `interruptible` one is withdrawn. */

@@ -10,14 +10,15 @@ import type { SingleOperation } from "@distri/store/command/Command"
 import * as Effect from "effect/Effect"
 import * as Semaphore from "effect/Semaphore"
 import { isObsolete } from "../storage/collections.ts"
-import { type Control, historyOf, type Limits, updateOfClaims } from "./controls.ts"
+import { claimOn, type Control, historyOf, type Limits, updateOfClaims } from "./controls.ts"
 import type { Controller } from "./controlsView.ts"
 import type { Held } from "./leases.ts"
-import { type Policy, ratesOf } from "./policy.ts"
+import { limitsRunning, type Policy, ratesOf } from "./policy.ts"
 import { groupOf } from "./pure/Lanes.ts"
 import { countByGroup } from "./pure/Planner.ts"
 import * as Rate from "./pure/Rate.ts"
 import type { QueueView } from "./queueView.ts"
+import * as Slots from "./slots.ts"
 import { isSuspect } from "./stored.ts"
 
 const operationsMax = 100
@@ -26,7 +27,7 @@ const expiryMarginMs = 60_000
 /** A refund that keeps losing against claims is dropped, which only lowers the rate. */
 const refundTriesMax = 20
 
-interface Parts {
+export interface Parts {
   readonly name: string
   readonly controller: Controller
   readonly view: QueueView
@@ -79,7 +80,12 @@ export class Ledger {
       const groups = policy.groupLimits.rates.length === 0 ? [] : countByGroup(jobs)
       const keepMs = Math.max(...policy.groupLimits.rates.map(({ perMs }) => perMs))
       const records = [
-        { ...ofQueue, ifRev: last.rev, set: { ...ofQueue.set, ...fields }, unset: ["reservedBy"] },
+        {
+          ...ofQueue,
+          ...claimOn(view.queue, last),
+          set: { ...ofQueue.set, ...fields },
+          unset: ["reservedBy"]
+        },
         ...Array.from(groups, ([group, count]) => ({
           ...this.recordOf(group, policy.groupLimits, count, windowMs),
           currentDate: { latestAt: 0, expiresAt: keepMs + expiryMarginMs },
@@ -105,6 +111,7 @@ export class Ledger {
   /** Lets the worker of a job that `entry` has claimed check the limits, and ask for a refund. */
   attach(held: Held, entry: Entry): Held {
     held.mayStart = () => this.mayStart(held, entry)
+    if (limitsRunning(this.parts.policy)) held.slot ??= Slots.make(this.parts, held)
     if (entry.atMs !== undefined) held.refund = Effect.suspend(() => this.refund(held, entry))
     return held
   }

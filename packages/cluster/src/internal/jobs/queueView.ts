@@ -4,9 +4,9 @@ import type { Change } from "@distri/store/watch/Change"
 import * as Effect from "effect/Effect"
 import { fromLocalReplica, type Job, Jobs } from "../storage/collections.ts"
 import { groupOf, Lanes } from "./pure/Lanes.ts"
-import { countByGroup } from "./pure/Planner.ts"
 import type { LogClock } from "./logClock.ts"
 import { Mirror, readAll } from "./mirror.ts"
+import { slotOf } from "./stored.ts"
 
 const { collection } = Jobs
 const pageMax = 512
@@ -22,6 +22,9 @@ export const claimedIn = (documents: Documents, queue: string) =>
     sort: ["claim", "state", "lane"].map((path) => [path, 1] as const)
   })
 
+export const withSlots = (claimed: Iterable<{ readonly document: Job }>) =>
+  Array.from(claimed, ({ document }) => document).filter((job) => slotOf(job) !== "lent")
+
 /** The lanes of up to `limit` unclaimed jobs, from the first lane above `after`. */
 export const lanesAfter = (documents: Documents, queue: string, after: string, limit: number) =>
   Effect.map(
@@ -33,7 +36,7 @@ export const lanesAfter = (documents: Documents, queue: string, after: string, l
   )
 
 export class QueueView {
-  /** A job occupies a slot exactly while it has a claim (WF95). `seenMs` is that of the last renewal. */
+  /** `seenMs` is that of the last renewal. */
   readonly claimed = new Mirror<Job>()
   readonly lanes = new Lanes()
   /** Whether a pending job may lack a lane. */
@@ -62,7 +65,9 @@ export class QueueView {
         { document: job, rev: after!.rev },
         known?.seenMs ?? this.clock.monotonicMs()
       )
-      return was?.claim !== job.claim
+      if (slotOf(job) !== "lent") return was?.claim !== job.claim
+      this.lanes.wakeGroup(groupOf(job.lane!))
+      return true
     }
     if (was?.claim !== undefined) {
       this.claimed.set(id, undefined, 0)
@@ -87,8 +92,9 @@ export class QueueView {
     return this.hasGroups && this.ungrouped?.size !== 0
   }
 
-  get runningByGroup(): ReadonlyMap<string, number> {
-    return countByGroup(Array.from(this.claimed.all.values(), ({ document }) => document))
+  /** A job occupies a slot while it has a claim (WF95), unless it has lent it (WF130). */
+  get running(): ReadonlyArray<Job> {
+    return withSlots(this.claimed.all.values())
   }
 
   get isLoaded(): boolean {

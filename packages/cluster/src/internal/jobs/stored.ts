@@ -37,6 +37,10 @@ export const historyOf = ({ deliveries = 1, strikes = 0 }: Job): Poison.History 
 
 export const isSuspect = (job: Job): boolean => Poison.verdictOf(historyOf(job)) === "try alone"
 
+/** Of a job that has a claim (`slots.ts`). */
+export const slotOf = ({ claim, slot }: Job) =>
+  slot !== undefined && slot.claim === claim ? slot.state : "held"
+
 /** The states of a job that has not ended. */
 export const openStates = ["pending", "queued"] as const
 

@@ -25,10 +25,10 @@ import { hasLimits, type Policy } from "./policy.ts"
 import { dateOf } from "../storage/envelopes.ts"
 import { writeAll } from "../storage/inMutation.ts"
 import { commitFenced } from "../transact/checkpoint.ts"
-import { FreeWorker } from "../transact/commit.ts"
+import { Worker } from "../transact/commit.ts"
 import { fenceOfJob } from "./receipts.ts"
 import { Blocks } from "../transact/work.ts"
-import { type ClaimedJob, CurrentJob, JobLost } from "../storage/currentWork.ts"
+import { type ClaimedJob, CurrentJob, JobLost, type Slot } from "../storage/currentWork.ts"
 import type { Consumer, TakeFor } from "./consumer.ts"
 import { lacksRoom, mustWait, StillFull } from "./fullDatabase.ts"
 import type { ConsumeOptions, FailedJobInfo, JobInfo, QueueOptions } from "./options.ts"
@@ -89,9 +89,8 @@ export const startWorkers = Effect.fnUntraced(function* (
       const info = infoOf(id, attempts, job)
       const handling = Effect.provideService(
         attemptOf(who, () => handler(value, info), job?.occurrence?.schedule ?? id),
-        FreeWorker,
-        // A last attempt that ended would fail its job, so it waits on.
-        attempts < maxAttempts ? Effect.die : replace
+        Worker,
+        attempts < maxAttempts ? endsAttempt : waitsOn(replace, job?.heldSlot)
       )
       const running = job && hasLimits(policy) ? watched(definition, job, handling) : handling
       const ended = holds?.ended
@@ -108,6 +107,15 @@ export const startWorkers = Effect.fnUntraced(function* (
 
 /** Starts another worker in place of this one, which ends with its job (WF130). */
 type Replace = () => Effect.Effect<void>
+
+const nothing = () => Effect.void
+const endsAttempt = { free: Effect.die, resume: nothing }
+
+/** A last attempt that ended would fail its job. */
+const waitsOn = (replace: Replace, slot: Slot | undefined) => ({
+  free: () => Effect.andThen(replace(), slot?.lend ?? nothing),
+  resume: slot?.regain ?? nothing
+})
 
 /** `takeJob` runs one job, and calls `begin` once it has one. */
 const runWorkers = Effect.fnUntraced(function* (

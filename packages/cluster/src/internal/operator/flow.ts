@@ -10,7 +10,7 @@ import { dateOf } from "../storage/envelopes.ts"
 import * as Controls from "../jobs/controls.ts"
 import type { Controller, ControlsView } from "../jobs/controlsView.ts"
 import * as Policy from "../jobs/policy.ts"
-import { claimedIn } from "../jobs/queueView.ts"
+import { claimedIn, withSlots } from "../jobs/queueView.ts"
 import { countByGroup } from "../jobs/pure/Planner.ts"
 import { defaultPriority, groupOf, laneOf, priorities, priorityOf } from "../jobs/pure/Lanes.ts"
 import { findSimilar, refuse } from "../storage/lookups.ts"
@@ -62,9 +62,9 @@ export const makeDescribe = Effect.fnUntraced(function* (
 ) {
   const declared = { ...Policy.none, ...view.claimsOf(queue)?.document.declared }
   const claimed = Policy.limitsRunning(declared)
-    ? yield* Stream.runCollect(claimedIn(documents, queue))
+    ? withSlots(yield* Stream.runCollect(claimedIn(documents, queue)))
     : []
-  const running = countByGroup(claimed.map(({ document }) => document))
+  const running = countByGroup(claimed)
   const ofQueue = view.roomOf(queue, declared.limits, claimed.length)
   const nowMs = view.clock.now()
 

@@ -181,6 +181,10 @@ export class Jobs extends Collection.make(`${prefix}jobs`, {
     claim: optional(Schema.String),
     /** The process that has `claim`, if that is still the job's (`jobs/takeover.ts`). */
     worker: optional(Schema.Struct({ claim: Schema.String, process: Schema.String })),
+    /** Its slot under a limit on running jobs, if `claim` is still the job's (`jobs/slots.ts`). */
+    slot: optional(
+      Schema.Struct({ claim: Schema.String, state: Schema.Literals(["lent", "wanted"]) })
+    ),
     /** Distinguishes the offers that reuse an id. Without it, the id is the idempotency key. */
     idempotencyKey: optional(Schema.String),
     /** With a caller's id: the digest of its offer's other options (`jobs/usedIds.ts`). Release 0.6.0 stores none. */

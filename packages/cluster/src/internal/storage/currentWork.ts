@@ -32,10 +32,19 @@ export class Cancellation extends Context.Service<Cancellation, RunCancelled>()(
   "@distri/cluster/Cancellation"
 ) {}
 
+/** The place of a job under a limit on running jobs. */
+export interface Slot {
+  /** Lets another job start in its place. Repeat it, because it may fail in silence. */
+  readonly lend: () => Effect.Effect<void>
+  /** Waits until the limits let the job go on, if its slot is lent. */
+  readonly regain: () => Effect.Effect<void>
+}
+
 /** A job as its claim has left it. Its worker holds it for as long as the stored job has this `claim`. */
 export type ClaimedJob = Job & {
   readonly claim: string
   readonly isLeased: Effect.Effect<boolean>
+  readonly heldSlot?: Slot | undefined
   /** Whether one of its transactions has tried to. */
   hasReplacedItself?: boolean
   /** After a failure: its decoded value, so that the log can mask its secrets. */

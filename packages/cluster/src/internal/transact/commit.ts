@@ -42,13 +42,17 @@ const pauseMsAfter = (tries: number) => Math.min(100 * 2 ** tries, 2000)
 /** About five seconds, and then five minutes. */
 const [triesBeforeWarning, triesPerWarning] = [6, 150]
 
-/** Runs once the work has lacked room for five seconds: its worker's next job may be what makes room (FL5). */
-export const FreeWorker = Context.Reference<(obstacle: Error) => Effect.Effect<void>>(
-  "@distri/cluster/FreeWorker",
-  {
-    defaultValue: () => () => Effect.void
-  }
-)
+/** The worker that runs a block. Its next job may be what makes room (FL5). */
+export const Worker = Context.Reference<{
+  /** Runs before each try, once the block has lacked room for five seconds. */
+  readonly free: (obstacle: Error) => Effect.Effect<void>
+  /** Runs after the block, however that has ended. */
+  readonly resume: () => Effect.Effect<void>
+}>("@distri/cluster/Worker", {
+  defaultValue: () => ({ free: () => Effect.void, resume: () => Effect.void })
+})
+
+const resumeWorker = Worker.use((worker) => worker.resume())
 
 /** Returns the text of the block's result or error. `body` is `run` of `block.ts`. */
 export const commitOnce = Effect.fnUntraced(function* (
@@ -62,7 +66,7 @@ export const commitOnce = Effect.fnUntraced(function* (
   const waitAfter = Effect.fnUntraced(function* (obstacle: Error) {
     tries += 1
     if (tries >= triesBeforeWarning && hasTag(obstacle, roomErrors))
-      yield* (yield* FreeWorker)(obstacle)
+      yield* (yield* Worker).free(obstacle)
     if (Predicate.isTagged(obstacle, "DatabaseFull")) {
       hasLackedRoom = true
       yield* logFull(name, `${name} waits, and tries again`)
@@ -94,7 +98,7 @@ export const commitOnce = Effect.fnUntraced(function* (
     if (obstacle === undefined) defect = exit.cause as Cause.Cause<never>
     else yield* waitAfter(obstacle)
   }
-})
+}, Effect.ensuring(resumeWorker))
 
 const warnUnlessHeld = (line: string) =>
   Effect.flatMap(Effect.serviceOption(Database), (database) =>
