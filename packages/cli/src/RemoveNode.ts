@@ -19,7 +19,8 @@ export const obstacleTo = (
   replied: ReadonlyArray<Stats.Stats>,
   computeOnly: ReadonlyArray<string> = []
 ) => {
-  if (replied.some(Stats.usesExternalEngine))
+  // A node that has just joined knows no voters either.
+  if (replied.some(Stats.usesExternalEngine) && replied.every(({ voters }) => voters.length === 0))
     return `on PostgreSQL or JetStream, nodes have no votes and no data of their own; stop ${node}, and delete its address from DISTRI_NODES`
   const leader = Stats.leaderOf(replied)
   if (leader === undefined || leader.survives < 0)

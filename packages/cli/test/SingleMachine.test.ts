@@ -41,6 +41,15 @@ it.each([
   }
 )
 
+it("[DP6] a node that has just joined, and knows no voters, is no sign of an engine", () => {
+  const joined = { node: "c", voters: [], state: "catchingUp", leader: "a", term: 1, survives: 0 }
+  const replied = [
+    { ...joined, node: "a", voters: ["a"], state: "ready", role: "leader" },
+    joined
+  ] as object as Array<Stats.Stats>
+  assert.isUndefined(obstacleTo("b", replied))
+})
+
 long(it.live)("[DP5] [DP6] a removed leader hands over and halts, and the last node warns", () =>
   Effect.gen(function* () {
     const a = yield* startNode({ name: "a", data: yield* newFolder })
