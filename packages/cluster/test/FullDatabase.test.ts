@@ -143,6 +143,28 @@ for (const [scope, limits] of [
     })
   )
 
+simulated("[WF130] a handler that gives up its wait for room counts as running again", () =>
+  Effect.gen(function* () {
+    const Limited = Queue.make("limited", Schema.String, { maxAttempts: 1, limits: { running: 1 } })
+    const { deploy, run } = yield* makeCloud({ maxBytes: 100_000 })
+    const isFull = Latch.makeUnsafe()
+    const events: Array<string> = []
+    const add = transact(() => Effect.asVoid(addNote))
+    const work = Effect.fnUntraced(function* (job: string) {
+      yield* isFull.await
+      if (job === "add") yield* Effect.timeoutOption(add, "8 seconds")
+      events.push(job)
+      yield* Effect.sleep("10 seconds")
+      events.push(`/${job}`)
+    })
+    yield* deploy(Limited.consume(work) as never)
+    for (const job of ["add", "b", "c"]) yield* run(Limited.offer(job))
+    yield* (yield* run(Client)).collection(Notes).add(ballast)
+    yield* Effect.andThen(isFull.open, Effect.sleep("22 seconds"))
+    assert.equal(events.join(" "), "b add /b /add c")
+  })
+)
+
 simulated("[WF130] only the jobs of its key wait behind a last attempt that lacks room", () =>
   Effect.gen(function* () {
     const { deploy, run } = yield* makeCloud({ maxBytes: 100_000 })

@@ -9,7 +9,7 @@
  * - `SCOPE/stop/ATTEMPT`: a hold by a `RetryAfterError`, until `expiresAt`.
  */
 import * as Collection from "@distri/core/database/collection/Collection"
-import type { Documents } from "@distri/core/database/protocol/Documents"
+import type { Documents, Found } from "@distri/core/database/protocol/Documents"
 import type { SingleOperation } from "@distri/store/command/Command"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
@@ -65,7 +65,7 @@ export const claimsIdOf = (scope: string): string => `${scope}/claims`
 export const updateOfClaims = (scope: string) =>
   ({ _tag: "UpdateDocument", collection, id: claimsIdOf(scope) }) as const
 /** Refused if another claim has committed since `last`. */
-export const claimOn = (queue: string, last: { readonly rev: number }) =>
+export const claimOn = (queue: string, last: Found<Control>) =>
   ({ ...updateOfClaims(queue), ifRev: last.rev, inc: { claims: 1 } }) as const
 export const pauseIdOf = (scope: string): string => `${scope}/stop`
 
