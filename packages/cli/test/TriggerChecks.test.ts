@@ -4,6 +4,7 @@ import { assert, it } from "@effect/vitest"
 import { Collection, db } from "@distri/core"
 import { PostgresEngine } from "@distri/postgres"
 import { Effect, Schema } from "effect"
+import { newFolder } from "../../harness/newFolder.ts"
 import { program } from "../../harness/orders.ts"
 import { withSharedServer } from "../../harness/postgres/sharedServer.ts"
 import { startNode } from "./inProcess.ts"
@@ -37,10 +38,12 @@ const depth = Folders.trigger("depth", function* ({ after, id }) {
   yield* db(Folders).update(id, { set: { depth: parent ? parent.depth! + 1 : 0 } })
 })
 
+const idAt = (at: number) => `f${String(at).padStart(3, "0")}`
+
 /** Each folder is the parent of the next. */
 const chainOf = (length: number, note = "") => ({
   stdin: Array.from({ length }, (_, at) =>
-    JSON.stringify({ _id: `f${at}`, parent: at === 0 ? null : `f${at - 1}`, note })
+    JSON.stringify({ _id: idAt(at), parent: at === 0 ? null : idAt(at - 1), note })
   ).join("\n")
 })
 
@@ -66,10 +69,19 @@ withSharedServer()("[TG18] they see them on PostgreSQL too", function* ({ url })
   })
 })
 
-it.live("[TG18] a dry run that is too large to keep refuses no valid file", () =>
+it.live("[TG18] a dry run that is too large to keep says so, and refuses no valid file", () =>
   Effect.gen(function* () {
-    const { succeed, text } = yield* startNode({ collections: [Folders] }, depth)
-    yield* succeed("db import folders -", chainOf(150, "x".repeat(40_000)))
+    const { error, succeed, text } = yield* startNode({ collections: [Folders] }, depth)
+    const small = yield* succeed("db import folders - --dry-run", chainOf(150))
+    assert.notInclude(small.stderr, "cannot judge")
+    const { stderr } = yield* succeed("db import folders -", chainOf(150, "x".repeat(80_000)))
+    assert.include(stderr, "cannot judge")
+    assert.equal(yield* text("db find folders --count"), "150")
+    const file = `${yield* newFolder}/backup`
+    yield* Effect.andThen(succeed(`backup ${file}`), succeed("db drop folders --yes"))
+    const restore = `restore ${file} --collection folders`
+    assert.match(yield* error(restore), /cannot judge.*--run-trigger folders.depth/s)
+    yield* succeed(`${restore} --run-trigger folders.depth`)
     assert.equal(yield* text("db find folders --count"), "150")
   }).pipe(Effect.scoped)
 )

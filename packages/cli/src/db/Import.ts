@@ -12,6 +12,7 @@ import { isObject } from "@distri/store/value/Compare"
 import { isName } from "@distri/store/value/Text"
 import * as Command from "effect/cli/Command"
 import * as Flag from "effect/cli/Flag"
+import type { Document } from "@distri/store/value/Value"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
@@ -26,6 +27,7 @@ import { decode, notText, type Text } from "../formats/text.ts"
 import { describe, note, formatNumber, plural, report } from "../Output.ts"
 import { StandardStreams, type UserError, failCommand } from "../Program.ts"
 import * as Progress from "../Progress.ts"
+import { refuseSwaps } from "../restore/schedules.ts"
 import { collection, createIfMissing } from "./Arguments.ts"
 import { announce, skipTriggers, unchecked } from "./checks.ts"
 import { columnTypeOf, pathOf } from "./schema/fields.ts"
@@ -320,6 +322,13 @@ const checkOnNode = Effect.fnUntraced(function* (
   const checked = yield* listChecked(unchecked)
   const inputs = [{ name: collection, items: records }]
   const { documents } = yield* Loading.prepare(checked, inputs, { origin: "import", onConflict })
+  if (onConflict === "replace") {
+    const identified = Stream.filter(
+      documentsOf(records),
+      (it): it is Document => typeof it["_id"] === "string"
+    )
+    yield* refuseSwaps(collection, identified)
+  }
   // A client's key may be allowed to write documents that it cannot read.
   if (onConflict === "replace")
     yield* Effect.ignore(

@@ -10,7 +10,7 @@ import { note, plural } from "../Output.ts"
 import { failCommand } from "../Program.ts"
 import * as Progress from "../Progress.ts"
 import { announce } from "./checks.ts"
-import { explainRefusal, idsOf, listChecked } from "./dataPath.ts"
+import { explainRefusal, idsOf, listChecked, noteIncomplete } from "./dataPath.ts"
 import * as Deletions from "./deletions.ts"
 import { checkWriter } from "./filterChecks.ts"
 
@@ -70,12 +70,14 @@ export const askForYes = (action: string, collection: string, total: number) =>
 
 const dryRun = Effect.fnUntraced(function* (edit: EditByFilter, ids: ReadonlyArray<string>) {
   const progress = yield* Progress.counter("checking", ids.length)
-  yield* editByFilter(yield* Client, edit, ids, true).pipe(
-    Stream.runForEach(({ matched }) => progress(matched)),
+  const replies = yield* editByFilter(yield* Client, edit, ids, true).pipe(
+    Stream.tap(({ matched }) => progress(matched)),
+    Stream.runCollect,
     Effect.catchTag("EditRefused", ({ id, reason }) =>
       failCommand(explainRefusal(reason, id && JSON.stringify(id), "would"))
     )
   )
+  if (replies.some(({ lacks }) => lacks)) yield* noteIncomplete
 }, Effect.scoped)
 
 /** Each batch of an update starts at the cursor of the previous one, so no document is updated twice. */

@@ -7,6 +7,7 @@ import type { EditRefused } from "@distri/core/cloud/BulkEditServices"
 import type { Document, Fields } from "@distri/store/value/Value"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
+import { note } from "../Output.ts"
 import { streamDocuments } from "./Arguments.ts"
 import { dateAdvice } from "./schema/filterMistakes.ts"
 
@@ -44,6 +45,11 @@ export const idsOf = (checked: Checked, collection: string, filter: Fields) =>
 /** JSON has no dates, and the schema's message does not say how to write one. */
 export const withDateAdvice = (issue: string) =>
   /Expected [^;]*\bDate\b/.test(issue) ? `${issue}; ${dateAdvice}` : issue
+
+/** TG18. */
+export const noteIncomplete = note(
+  "the dry run cannot judge what the triggers do, because they lacked some of its writes: a node keeps 8 MB of those, for one dry run at a time. A trigger may still stop the real run midway"
+)
 
 /** Words the refusal of a dry run. `subject` names the document. */
 export const explainRefusal = (

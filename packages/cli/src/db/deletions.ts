@@ -80,6 +80,9 @@ export const follow = Effect.fnUntraced(function* (
   return {
     consequences,
     rankOf: (collection: string, id: string) => ranks.get(nameOf(collection, id)) ?? ranks.size,
+    /** Also true for a document that one in a circle refers to. */
+    isInCircle: (collection: string, id: string) =>
+      targetsOf.has(nameOf(collection, id)) && !ranks.has(nameOf(collection, id)),
     isDeleted: (collection: string, id: string) => deleted.has(nameOf(collection, id)),
     mustWait: (collection: string, id: string) => waiting.has(nameOf(collection, id))
   }

@@ -19,7 +19,7 @@ import * as Stream from "effect/Stream"
 import { failCommand, type UserError } from "../Program.ts"
 import * as Progress from "../Progress.ts"
 import { inRequests } from "../restore/upgrading.ts"
-import { type Checked, explainRefusal } from "./dataPath.ts"
+import { type Checked, explainRefusal, noteIncomplete } from "./dataPath.ts"
 
 /** A document without a `line` has an id. */
 export interface Item {
@@ -64,6 +64,7 @@ export const prepare = Effect.fnUntraced(function* (
   const runs = yield* Effect.forEach(inputs, (input) =>
     Effect.tap(dryRun(input, how, needed, tryBatch), ({ found }) => refuseClashes(input, found))
   )
+  if (runs.some(({ isIncomplete }) => isIncomplete)) yield* noteIncomplete
   for (const { danglingAdvice = "", items, name: collection } of inputs) {
     const missing = needed.get(collection)!
     yield* Stream.runForEachWhile(items, ({ document }) => {
@@ -102,7 +103,7 @@ const dryRun = Effect.fnUntraced(function* (
       : { _tag: "AddDocument", collection, document }
   const load = { _tag: "Load", collection, awaited: [...needed.keys()], ...how } as const
   const found: Array<Clash> = []
-  let unchanged = 0
+  let [unchanged, isIncomplete] = [0, false]
   const check = Effect.fnUntraced(function* (batch: ReadonlyArray<Item>) {
     const operations = batch.map((item) => item.operation ?? operationOf(item))
     const sending = send(client, { ...load, operations }, tryBatch)
@@ -123,6 +124,7 @@ const dryRun = Effect.fnUntraced(function* (
         (rest, it) => rest - it.modified - it.clashes.length,
         batch.length
       )
+    isIncomplete ||= replies.some(({ lacks }) => lacks)
     const ids = batch.map(({ document }) => document["_id"])
     for (const { clashes, start } of replies) {
       const skipped = new Set<unknown>(clashes.map(({ position }) => ids[start + position]))
@@ -149,7 +151,7 @@ const dryRun = Effect.fnUntraced(function* (
       check
     )
   )
-  return { found, unchanged }
+  return { found, isIncomplete, unchanged }
 })
 
 /** A key becomes free only if the command deletes its holder, or has another version of either document. */

@@ -50,8 +50,8 @@ export const restore = Effect.fnUntraced(function* (
   const total = plan.changed.size
   if (total === 0) return yield* note("there is nothing to change")
   const { checked } = target
-  yield* Triggered.examineFields(
-    { ...(yield* Triggered.list(checked)), backup, checked, references: [] },
+  const tool = yield* Triggered.examineFields(
+    { ...(yield* Triggered.list(checked, options)), backup, checked, references: [] },
     changesOf({ ...emptyPlan(source), changed: plan.changed }, { drop: false, keeps: false }),
     paths.map(([field]) => field!)
   )
@@ -77,7 +77,7 @@ export const restore = Effect.fnUntraced(function* (
         ? toUpdate(name, document._id, changes)
         : undefined
     }
-  })
+  }).pipe(Effect.provideService(Client, tool))
   if (!(yield* Preview.confirmByFlag(total, options))) return
   yield* announce(`restores ${fields.join(", ")} in ${plural(total, "document")} of "${name}"`)
   yield* Backup.suspendBound((yield* Client).documents, name)

@@ -21,12 +21,13 @@ import * as Progress from "../Progress.ts"
 import { members, refuseOwnerless } from "./access.ts"
 import * as Plan from "./plan.ts"
 import * as Preview from "./preview.ts"
+import * as Room from "./room.ts"
 import * as Schedules from "./schedules.ts"
 import * as Triggered from "./triggered.ts"
 import * as Upgrading from "./upgrading.ts"
 import * as Whole from "./whole.ts"
 
-export interface Options extends Preview.Confirmation {
+export interface Options extends Preview.Confirmation, Triggered.Choices {
   readonly filter: Fields
   readonly matches: (document: Document) => boolean
   /** Leaves the documents that have changed. */
@@ -66,9 +67,10 @@ export const restore = Effect.fnUntraced(function* (
   if (selected.length === 1 && checked.has(selected[0]!.name))
     yield* checkWriter(selected[0]!.name, options.filter, selected[0]!.documents)
   const plans = yield* Plan.make({ ...options, all, selected, references, upgrade, checked, named })
-  const { firing, isHistory } = yield* Triggered.list(checked)
+  const listed = yield* Triggered.list(checked, options)
+  const { firing, isHistory } = listed
   const { client, part: wanted } = yield* Triggered.examine(
-    { checked, firing, backup: stored, references },
+    { ...listed, checked, backup: stored, references, filter: options.filter },
     plans.map((plan) => {
       const { name } = plan.source
       // A history keeps its later entries, and what was erased stays so.
@@ -85,16 +87,24 @@ export const restore = Effect.fnUntraced(function* (
     return yield* failCommand(
       `no document of ${selected.length === 1 ? selected[0]!.name : "the backup"} matches the filter; check the field's name, or take an earlier backup`
     )
-  const { consequences, isDeleted, mustWait, rankOf } = yield* Deletions.follow(
+  const { consequences, isDeleted, isInCircle, mustWait, rankOf } = yield* Deletions.follow(
     checked,
     concerned.map(({ remove, source }) => ({ collection: source.name, ids: [...remove] })),
     (name, id) => concerned.some(({ replace, source }) => source.name === name && replace.has(id)),
     firing
   )
   // Referrers go first. The leader would finish a large cascade among them, and spare nothing from its triggers.
-  const doomed = concerned.toReversed().map(({ remove, source: { name } }) => ({
+  const order = concerned.filter(({ remove }) => remove.size > 0).toReversed()
+  const doomed = order.map(({ remove, source: { name } }, at) => ({
     collection: name,
-    ids: [...remove].toSorted((a, b) => rankOf(name, a) - rankOf(name, b))
+    ids: [...remove].toSorted((a, b) => rankOf(name, a) - rankOf(name, b)),
+    // A circle has no such order.
+    isAtomic:
+      firing.length > 0 &&
+      ([...remove].some((id) => isInCircle(name, id)) ||
+        references.some(
+          ({ from, to }) => to === name && order.findIndex((it) => it.source.name === from) > at
+        ))
   }))
   const shown = yield* show(concerned, consequences)
   const isRestored = (name: unknown, id: string) => Plan.restores(wanted, name, id)
@@ -250,21 +260,26 @@ const prepareLoad = Effect.fnUntraced(function* (
   isDropped: (collection: string, id: string) => boolean
 ) {
   const { documents } = yield* Client
-  const collections = all
-    .filter(({ missing, replace }) => missing.size + replace.size > 0)
-    .map((changes) => ({
+  const defined = yield* Whole.withDefinitions(
+    all.map((changes) => ({
       ...changes.source,
-      documents: changes.source.documents.pipe(
+      documents: (changes.missing.size + changes.replace.size > 0
+        ? changes.source.documents
+        : Stream.empty
+      ).pipe(
         Stream.filter(({ _id }) => changes.missing.has(_id) || changes.replace.has(_id)),
         Stream.map((document) => Plan.withoutDangling(changes, document))
       )
     }))
+  )
+  yield* Room.check(defined, false, isDropped)
+  const collections = defined.filter((_, at) => all[at]!.missing.size + all[at]!.replace.size > 0)
   yield* Effect.catchTag(
     Backup.checkFiles(documents, collections, false),
     "BackupError",
     ({ issue }) => failCommand(issue)
   )
-  const sources = (yield* Whole.withDefinitions(collections)).map(Whole.withFilesChecked)
+  const sources = collections.map(Whole.withFilesChecked)
   const target = yield* Whole.prepare(checked, sources, "replace", isDropped)
   return (onProgress: OnProgress) =>
     Backup.restore(target, sources, { onConflict: "replace", onProgress }).pipe(
@@ -277,7 +292,11 @@ const incomplete = ({ message }: { readonly message: string }) =>
     `the restore is incomplete: ${message.replace(", or drop the collection first", "")}\nfix that, then repeat the command`
   )
 
-type Doomed = ReadonlyArray<{ readonly collection: string; readonly ids: ReadonlyArray<string> }>
+type Doomed = ReadonlyArray<{
+  readonly collection: string
+  readonly ids: ReadonlyArray<string>
+  readonly isAtomic: boolean
+}>
 
 /** A trigger may refuse a delete. `refuseLoss` has checked the references, which a dry run may still find in place. */
 const tryDeletes = Effect.fnUntraced(function* (
@@ -286,9 +305,9 @@ const tryDeletes = Effect.fnUntraced(function* (
   all: Doomed
 ) {
   const send = beginDryRun(client)
-  for (const { collection, ids } of all.filter((each) => checked.has(each.collection)))
+  for (const { ids, ...edit } of all.filter((each) => checked.has(each.collection)))
     yield* inBatches(ids, ($in) =>
-      send({ _tag: "DeleteDocuments", collection, filter: { _id: { $in } }, isOfRestore: true })
+      send({ _tag: "DeleteDocuments", ...edit, filter: { _id: { $in } }, isOfRestore: true })
     ).pipe(
       Stream.runDrain,
       Effect.catchTag("EditRefused", ({ reason }) =>
@@ -305,11 +324,16 @@ const deleteNewer = Effect.fnUntraced(function* (
   isDue: (collection: string, id: string) => boolean
 ) {
   const client = yield* Client
-  for (const { collection, ids: doomed } of all) {
+  for (const { collection, ids: doomed, isAtomic } of all) {
     const edit = { _tag: "DeleteDocuments", collection, filter } as const
     const ids = doomed.filter((id) => isDue(collection, id))
     if (checked.has(collection))
-      yield* editByFilter(client, { ...edit, isOfRestore: true }, ids, false).pipe(
+      yield* editByFilter(
+        client,
+        { ...edit, isOfRestore: true, ...(isAtomic && { isAtomic }) },
+        ids,
+        false
+      ).pipe(
         Stream.runForEach(({ matched }) => onProgress(matched)),
         Effect.catchTag("EditRefused", incomplete)
       )

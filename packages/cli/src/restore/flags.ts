@@ -56,6 +56,16 @@ export const restoreFlags = {
     "restore-access",
     "Lets a partial restore bring back memberships, roles, invitations, sessions, API keys and passwords, even revoked ones"
   ),
+  skipTriggers: listFlag(
+    "skip-trigger",
+    "COLLECTION.NAME",
+    "A partial restore does not fire these triggers, such as one that has already counted the documents"
+  ),
+  runTriggers: listFlag(
+    "run-trigger",
+    "COLLECTION.NAME",
+    "A partial restore fires these triggers even if they count a document again, as an audit log should"
+  ),
   unchecked
 }
 
@@ -78,6 +88,8 @@ export const findConflict = (flags: RestoreFlags): string | undefined => {
     return "with --filter, --on-conflict is keep or replace"
   if ((yes || flags.dryRun) && (check || data.length > 0))
     return "--yes and --dry-run are for a running cloud; leave them out with --check and --data"
+  for (const name of flags.runTriggers.filter((each) => flags.skipTriggers.includes(each)))
+    return `give ${name} to only one of --run-trigger and --skip-trigger`
   if (yes && flags.dryRun)
     return "--dry-run changes nothing, and --yes confirms changes; give only one of them"
   return drop && conflicts && filter === undefined

@@ -1,5 +1,5 @@
 /** Brings back the schedules that the restored documents own in the backup (BK35). */
-import { Client, SteerSchedule, SummarizeWork } from "@distri/core"
+import { Backup, Client, SteerSchedule, SummarizeWork } from "@distri/core"
 import { ifAvailable, isOffered } from "@distri/core/client/editing"
 import { OwnsSchedules, RestoreSchedules } from "@distri/core/cloud/RestoreServices"
 import { toBatches } from "@distri/core/database/caller/BulkLoad"
@@ -68,29 +68,34 @@ export const prepare = Effect.fnUntraced(function* (
 })
 
 /** A swap of unique keys that takes several batches leaves a document absent, so a runner would delete its schedules. */
-export const refuseSwaps = Effect.fnUntraced(function* ({
-  definition,
-  documents,
-  name
-}: Plan.Source) {
+export const refuseSwaps = Effect.fnUntraced(function* (
+  name: string,
+  documents: Plan.Source["documents"]
+) {
   const client = yield* Client
-  const indexes = definition.indexes?.filter(({ unique }) => unique) ?? []
   const owns = (owners: { readonly ids?: ReadonlyArray<string> }) =>
     ifAvailable(client, OwnsSchedules, client.call(OwnsSchedules, { collection: name, ...owners }))
-  if (indexes.length === 0 || !(yield* owns({}))) return
-  const plan = new ReplacePlan(name, { indexes }, yield* Clock.currentTimeMillis)
-  const stored: Array<Document> = []
+  if (!(yield* owns({}))) return
+  const indexes = (yield* Backup.describe(client.documents, name))?.indexes.filter(
+    (it) => it.unique
+  )
+  if (!indexes?.length) return
+  // Of several documents with one id, the last counts.
+  const pairs = new Map<string, readonly [Document, Document]>()
   yield* Plan.forEachWithCurrent({ upgrade: none }, name, documents, (document, current) => {
-    if (current && !equals(current, document) && !plan.want(document, 0)) stored.push(current)
+    if (current && !equals(current, document)) pairs.set(document._id, [document, current])
+    else pairs.delete(document._id)
   })
-  for (const each of stored) plan.have(each)
+  const plan = new ReplacePlan(name, { indexes }, yield* Clock.currentTimeMillis)
+  const valid = [...pairs.values()].filter(([document]) => !plan.want(document, 0))
+  for (const [, current] of valid) plan.have(current)
   for (const group of plan.groups()) {
     if (toBatches(group).length === 1) continue
     const all = group.flatMap(({ operation }) => ("id" in operation ? operation.id : []))
     for (const ids of Arr.chunksOf(all, batchMax))
       if (yield* owns({ ids }))
         return yield* failCommand(
-          `"${all[0]}" of ${name} swaps a unique key with more documents than fit into one write, which could delete their schedules, so nothing was restored; first give it an unused key with "distri db update"`
+          `"${all[0]}" of ${name} swaps a unique key with more documents than fit into one write, which could delete their schedules, so nothing was written; first give it an unused key with "distri db update"`
         )
   }
 })

@@ -1,18 +1,27 @@
 /**
- * Keeps a partial restore from counting anything twice (BK32, BK33).
+ * Keeps a partial restore from counting anything twice (BK32, BK33, BK39).
  *
  * The backup has what triggers had derived within the restored part, so their writes to it are skipped. Their other
  * writes keep the rest in step. A document is an exception if it also depends on a change that stays, as a count does
  * on a newer reply. A program does not declare what a trigger writes, so dry runs find it out: one undoes
  * those changes, and another replays them to the triggers.
+ *
+ * A write outside the part is right only if the trigger has taken it back with the change since the backup. So a dry
+ * run makes each batch twice, with that change in between. If the results differ, the operator must choose.
  */
 import { Client } from "@distri/core"
 import { isOffered } from "@distri/core/client/editing"
 import { listTriggers } from "@distri/core/client/triggers"
-import { type BulkEdit, EditDocuments, type Load } from "@distri/core/cloud/BulkEditServices"
+import {
+  type BulkEdit,
+  EditDocuments,
+  EditRefused,
+  type Load
+} from "@distri/core/cloud/BulkEditServices"
 import type { ReferenceInfo } from "@distri/core/cloud/DataServices"
 import {
   changedFields,
+  type Mode,
   type Place,
   type Replay,
   RestoreDocuments,
@@ -20,8 +29,10 @@ import {
 } from "@distri/core/cloud/RestoreServices"
 import { upsertOf } from "@distri/core/database/caller/internal/replacePlan"
 import { batchMax } from "@distri/store/command/Limits"
+import { InvalidCommand } from "@distri/store/command/Refusal"
+import type { Decoded } from "@distri/store/value/Json"
 import * as Packed from "@distri/store/value/Packed"
-import type { Document, Value } from "@distri/store/value/Value"
+import type { Document, Fields, Value } from "@distri/store/value/Value"
 import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
@@ -34,22 +45,39 @@ import * as Upgrading from "./upgrading.ts"
 type Tool = Client["Service"]
 type Part = ReadonlyArray<Plan.Changes>
 
-export const list = Effect.fnUntraced(function* (checked: Checked) {
+/** The triggers that the operator has named, each as `COLLECTION.NAME`. */
+export type Choices = Record<"runTriggers" | "skipTriggers", ReadonlyArray<string>>
+
+export const list = Effect.fnUntraced(function* (
+  checked: Checked,
+  { runTriggers, skipTriggers }: Choices
+) {
   const all = checked.size === 0 ? [] : yield* Client.use(listTriggers)
+  const handled = all.filter(({ isHistory }) => !isHistory)
+  const names = handled.map(({ collection, name }) => `${collection}.${name}`)
+  const named = [...runTriggers, ...skipTriggers]
+  for (const name of Arr.difference(named, names))
+    yield* failCommand(
+      `this restore fires no trigger "${name}"${names.length > 0 ? `; name one of ${names.join(", ")}` : ""}`
+    )
   return {
     all,
     /** The collections whose triggers have handlers. */
-    firing: Arr.dedupe(all.flatMap((each) => (each.isHistory ? [] : each.collection))),
-    isHistory: (name: string) => all.some((each) => each.isHistory && each.name === name)
+    firing: Arr.dedupe(handled.map(({ collection }) => collection)),
+    isHistory: (name: string) => all.some((each) => each.isHistory && each.name === name),
+    named,
+    skipped: skipTriggers,
+    /** Those about which the operator has not decided. */
+    unnamed: Arr.difference(names, named)
   }
 })
 
-interface Request {
+interface Request extends Effect.Success<ReturnType<typeof list>> {
   readonly checked: Checked
-  readonly firing: ReadonlyArray<string>
   readonly backup: ReadonlyArray<Plan.Source>
   /** Those along which the restore brings back what is below a document. */
   readonly references: ReadonlyArray<ReferenceInfo>
+  readonly filter?: Fields
 }
 
 /** Returns `wanted` without the documents that are left to the triggers, and the client that must write it. */
@@ -66,16 +94,17 @@ export const examine = Effect.fnUntraced(function* (request: Request, wanted: Pa
     yield* refuseCleared(part, changes)
     yield* refuseAppended(request, part, sealed, changes)
   }
-  return { client: sparing(client, part, sealed), part }
+  return { client: sparing(client, request, part, sealed), part }
 })
 
-/** Fails if `--field` would overwrite one of these top-level `fields` that depends on a change that stays. */
+/** Like `examine`, but fails if `--field` would overwrite one of these top-level `fields` that triggers derive. */
 export const examineFields = Effect.fnUntraced(function* (
   request: Request,
   changes: Plan.Changes,
   fields: ReadonlyArray<string>
 ) {
-  if (!(yield* isConcerned(request, [changes]))) return
+  const client = yield* Client
+  if (!(yield* isConcerned(request, [changes]))) return client
   const { name } = changes.source
   const derived = yield* findDerived(request, yield* Upgrading.make, [changes])
   for (const [id, { cause, kept, lasting }] of derived.get(name)!)
@@ -83,6 +112,7 @@ export const examineFields = Effect.fnUntraced(function* (
       return yield* failCommand(
         `triggers derive ${field} of "${id}" of ${name} from changes in ${cause} that would stay, so nothing was restored; leave that document out with --filter, or recompute the field`
       )
+  return sparing(client, request, [], new Set())
 })
 
 const isConcerned = Effect.fnUntraced(function* ({ checked, firing }: Request, part: Part) {
@@ -101,15 +131,18 @@ interface Dependency {
   kept?: ReadonlyArray<string>
   /** The fields that only a replay writes, as for a trigger that ignores deletes, or if the undo is refused. */
   lasting: ReadonlyArray<string>
+  /** The fields that get the current time. They may differ from the backup, and may be restored. */
+  stamps: ReadonlyArray<string>
 }
 
 type Derived = Map<string, Dependency>
 
 const findDerived = Effect.fnUntraced(function* (
-  { backup, checked, firing }: Request,
+  request: Request,
   upgrade: Upgrading.Upgrade,
   part: Part
 ) {
+  const { backup, checked, firing } = request
   const found = new Map<string, Derived>(part.map(({ source }) => [source.name, new Map()]))
   for (const name of firing) {
     const absent = { name, definition: {}, count: 0, documents: Stream.empty }
@@ -119,17 +152,25 @@ const findDerived = Effect.fnUntraced(function* (
       backup.find((each) => each.name === name) ?? absent
     )
     const stays = (id: string) => !same.has(id) && !Plan.restores(part, name, id)
-    const update = ({ collection, id }: TriggerWrite, change: (it: Dependency) => void) => {
+    const update = ({ collection, id, stamps }: TriggerWrite, change: (it: Dependency) => void) => {
       if (!id || !Plan.restores(part, collection, id)) return
       const derived = found.get(collection)!
-      if (!derived.has(id)) derived.set(id, { cause: name, lasting: [] })
-      change(derived.get(id)!)
+      if (!derived.has(id)) derived.set(id, { cause: name, lasting: [], stamps: [] })
+      const dependency = derived.get(id)!
+      dependency.stamps = Arr.union(dependency.stamps, stamps)
+      change(dependency)
     }
     const earlier = Stream.filter(source.documents, ({ _id }) => stays(_id))
-    yield* trace(checked, name, [...newer].filter(stays), earlier, (undone, replayed) => {
+    const addedTo = new Set<string>()
+    yield* trace(request, name, [...newer].filter(stays), earlier, (undone, replayed) => {
+      for (const { collection } of replayed.filter(({ isMatch }) => isMatch))
+        addedTo.add(collection)
       const written = Arr.groupBy(undone, ({ collection, id }) => `${collection}/${id}`)
-      for (const write of undone.filter(({ fields, isDeleted }) => isDeleted || fields.length > 0))
-        update(write, (it) => (it.kept = Arr.union(it.kept ?? [], write.fields)))
+      for (const write of undone)
+        update(write, (it) => {
+          if (write.fields.length > 0 || (write.isDeleted && write.stamps.length === 0))
+            it.kept = Arr.union(it.kept ?? [], write.fields)
+        })
       for (const write of replayed) {
         const alike = written[`${write.collection}/${write.id}`] ?? []
         const fields = Arr.difference(
@@ -139,6 +180,12 @@ const findDerived = Effect.fnUntraced(function* (
         update(write, (it) => (it.lasting = Arr.union(it.lasting, fields)))
       }
     })
+    // Their ids are unknown, so any newer match may be one of them.
+    for (const { source: target } of part.filter(({ remove }) => remove.size > 0))
+      if (addedTo.has(target.name))
+        return yield* failCommand(
+          `triggers have added documents to ${target.name} for changes in ${name} that would stay, and --drop could delete those, so nothing was restored; restore ${name} too, with --filter and --drop, or leave out --drop`
+        )
   }
   return found
 })
@@ -147,7 +194,7 @@ type Writes = ReadonlyArray<TriggerWrite>
 
 /** For each batch of changes since the backup, visits what triggers write when it is undone, and when it is replayed. */
 const trace = Effect.fnUntraced(function* <E>(
-  checked: Checked,
+  { checked, filter }: Request,
   collection: string,
   newer: Iterable<string>,
   earlier: Stream.Stream<Document, E>,
@@ -163,7 +210,8 @@ const trace = Effect.fnUntraced(function* <E>(
       })),
       yield* replay(
         collection,
-        ids.map((id) => ({ id }))
+        ids.map((id) => ({ id })),
+        filter
       )
     )
   const toLoad = (documents: ReadonlyArray<Document>): BulkEdit => ({
@@ -176,19 +224,20 @@ const trace = Effect.fnUntraced(function* <E>(
   })
   yield* Stream.runForEach(Stream.grouped(earlier, batchMax), (batch) => {
     const changes = batch.map((before) => ({ id: before._id, before }))
-    return Effect.zipWith(probe(batch, toLoad), replay(collection, changes), visit)
+    return Effect.zipWith(probe(batch, toLoad), replay(collection, changes, filter), visit)
   })
 })
 
-const replay = (collection: string, all: Replay["changes"]) =>
-  probe(all, (changes) => ({ _tag: "Replay", collection, changes }))
+const replay = (collection: string, all: Replay["changes"], filter?: Fields) =>
+  probe(all, (changes) => ({ _tag: "Replay", collection, changes }), filter)
 
 const requestMaxBytes = 600 * 1024
 
 /** A refusal hides what the rest of its batch would write, so that batch is halved. */
 const probe = Effect.fnUntraced(function* <A>(
   items: ReadonlyArray<A>,
-  toEdit: (batch: ReadonlyArray<A>) => BulkEdit | Replay
+  toEdit: (batch: ReadonlyArray<A>) => BulkEdit | Replay,
+  filter: Fields = {}
 ) {
   const { call } = yield* Client
   const [batches, all] = [[items], [] as Array<Writes>]
@@ -199,7 +248,8 @@ const probe = Effect.fnUntraced(function* <A>(
       const request = {
         edit,
         mode: given._tag === "Replay" ? "replay" : "probe",
-        spared: []
+        spared: [],
+        filter: Packed.encode(filter)
       } as const
       const { outcome, written } = yield* call(RestoreDocuments, request, { timeout: "1 minute" })
       all.push(written)
@@ -236,7 +286,7 @@ const refuseCleared = (part: Part, changes: Plan.Changes) => {
 
 /** If the row that a trigger has appended for a change stays, as in a ledger, the row for its undo must not be skipped. */
 const refuseAppended = Effect.fnUntraced(function* (
-  { checked }: Request,
+  request: Request,
   part: Part,
   sealed: ReadonlySet<string>,
   { missing, remove, replace, source }: Plan.Changes
@@ -261,7 +311,7 @@ const refuseAppended = Effect.fnUntraced(function* (
     const earlier = Stream.filter(ids.size > 0 ? source.documents : Stream.empty, ({ _id }) =>
       ids.has(_id)
     )
-    yield* trace(checked, source.name, newer, earlier, (undone, replayed) =>
+    yield* trace(request, source.name, newer, earlier, (undone, replayed) =>
       found.push(...Arr.intersection(appendedBy(undone), appendedBy(replayed)))
     )
   }
@@ -287,8 +337,9 @@ const withoutDerived = Effect.fnUntraced(function* (
   )
   const documents = Stream.filter(source.documents, ({ _id }) => derived.has(_id))
   yield* Plan.forEachWithCurrent({ upgrade }, source.name, documents, (document, current) => {
-    const { kept, lasting } = derived.get(document._id)!
-    const isLost = (field: string) => (kept ? !kept.includes(field) : lasting.includes(field))
+    const { kept, lasting, stamps } = derived.get(document._id)!
+    const isLost = (field: string) =>
+      kept ? ![...kept, ...stamps].includes(field) : lasting.includes(field)
     if (changedFields(document, current ?? {}).some(isLost)) conflicts.push(document._id)
   })
   for (const id of conflicts)
@@ -315,7 +366,12 @@ const findSealed = (part: Part, references: ReadonlyArray<ReferenceInfo>) => {
 }
 
 /** Returns a client that probes each batch, and then sends it with the documents that its triggers must not write. */
-const sparing = (client: Tool, part: Part, sealed: ReadonlySet<string>): Tool => {
+const sparing = (
+  client: Tool,
+  { firing, named, skipped, unnamed }: Request,
+  part: Part,
+  sealed: ReadonlySet<string>
+): Tool => {
   const placesFor = ({ collection, fields, id, isDeleted }: TriggerWrite): Array<Place> => {
     if (id === undefined) return sealed.has(collection) ? [{ collection }] : []
     const isRestored = Plan.restores(part, collection, id)
@@ -330,13 +386,40 @@ const sparing = (client: Tool, part: Part, sealed: ReadonlySet<string>): Tool =>
     options: Parameters<Tool["call"]>[2]
   ) {
     const places = new Map<string, Place>()
-    const send = (mode: "real" | "dry" | "probe") =>
-      client.call(RestoreDocuments, { ...request, mode, spared: [...places.values()] }, options)
+    const send = (mode: Mode) => {
+      const how = {
+        mode,
+        spared: [...places.values()],
+        skipped: mode === "repeat" ? named : skipped
+      }
+      return client.call(RestoreDocuments, { ...request, ...how }, options)
+    }
+    let probed = yield* send("probe")
     // A trigger may have failed at a write that is now skipped, and go on to others.
-    for (let known = -1; known < places.size;) {
-      known = places.size
-      for (const place of (yield* send("probe")).written.flatMap(placesFor))
+    for (let known = 0; ; known = places.size) {
+      for (const place of probed.written.flatMap(placesFor))
         places.set(JSON.stringify(place), place)
+      if (places.size === known) break
+      probed = yield* send("probe")
+    }
+    if (isDryRun && unnamed.length > 0 && Result.isSuccess(probed.outcome)) {
+      const { _tag, collection } = (Packed.decode(request.edit) as Decoded).value as BulkEdit
+      // The triggers have never seen the delete of a newer document, so that repeats nothing.
+      const mayRepeat = _tag === "Load" && probed.written.length > 0
+      const { outcome, repeated } = mayRepeat ? yield* send("repeat") : probed
+      const own = unnamed.filter((name) => name.startsWith(`${collection}.`))
+      const isUnknown = Result.isFailure(outcome) || outcome.success.lacks === "triggers"
+      if (isUnknown && (own.length > 0 || !firing.includes(collection)))
+        return yield* choose(
+          `a dry run cannot judge what triggers would write for ${collection}, because ${Result.isFailure(outcome) ? `it cannot take the change back (${outcome.failure.message})` : "they fail without documents that it lacks"}`,
+          own.length > 0 ? own : unnamed
+        )
+      const outside = repeated.filter((it) => !it.id || !Plan.restores(part, it.collection, it.id))
+      for (const { collection: target, id, trigger } of outside)
+        return yield* choose(
+          `the trigger ${trigger} would write ${id ? `"${id}" of ` : ""}${target}, which is not restored, in a way that counts again with each restore`,
+          Arr.dedupe(outside.map((it) => it.trigger))
+        )
     }
     return yield* Effect.fromResult((yield* send(isDryRun ? "dry" : "real")).outcome)
   })
@@ -345,4 +428,10 @@ const sparing = (client: Tool, part: Part, sealed: ReadonlySet<string>): Tool =>
       ? (edit(payload as never, options) as never)
       : client.call(service, payload, options)
   return { ...client, call }
+}
+
+/** The sender halves a batch after this refusal, so one that was only too large to repeat still passes. */
+const choose = (cause: string, triggers: ReadonlyArray<string>) => {
+  const issue = `${cause}; add --skip-trigger ${triggers} if it has already counted these documents, or --run-trigger ${triggers} if it should see the restore, as an audit log does`
+  return Effect.fail(new EditRefused({ reason: new InvalidCommand({ path: "", issue }) }))
 }

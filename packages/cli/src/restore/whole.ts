@@ -21,11 +21,12 @@ import * as Progress from "../Progress.ts"
 import { grantsAccess, members, refuseOwnerless, users } from "./access.ts"
 import * as Plan from "./plan.ts"
 import * as Preview from "./preview.ts"
+import * as Room from "./room.ts"
 import * as Schedules from "./schedules.ts"
 import * as Triggered from "./triggered.ts"
 import * as Upgrading from "./upgrading.ts"
 
-export interface Options extends Preview.Confirmation {
+export interface Options extends Preview.Confirmation, Triggered.Choices {
   readonly backup: Opened
   readonly location: string
   readonly at: string | undefined
@@ -68,6 +69,7 @@ export const restore = Effect.fnUntraced(function* (given: Sources, options: Opt
     yield* Backup.checkFiles(documents, sources, keeps)
   })
   yield* check
+  yield* Room.check(sources, keeps, () => drop)
   const target = yield* prepare(
     checked,
     sources,
@@ -125,9 +127,11 @@ const checkFit = Effect.fnUntraced(function* (checked: Checked, given: Sources, 
 const besideTriggers = Effect.fnUntraced(function* (
   checked: Checked,
   given: Sources,
-  { all, backup, drop, onConflict }: Options
+  options: Options
 ) {
-  const { all: triggers, firing, isHistory } = yield* Triggered.list(checked)
+  const { all, backup, drop, onConflict } = options
+  const listed = yield* Triggered.list(checked, options)
+  const { all: triggers, isHistory } = listed
   const references = triggers.length === 0 ? [] : yield* listReferences
   const ordered = Plan.inOrder(new Map(given.map((each) => [each.name, each])), references)
   const keeps = onConflict === "keep"
@@ -141,7 +145,7 @@ const besideTriggers = Effect.fnUntraced(function* (
       Plan.changesOf(plan, { drop, keeps: keeps || (all && isHistory(source.name)) })
     )
   )
-  const request = { checked, firing, backup: backup.collections, references: [] }
+  const request = { ...listed, checked, backup: backup.collections, references: [] }
   const { client: tool, part } = yield* Triggered.examine(request, wanted)
   const isRestored = (name: unknown, id: string) => Plan.restores(part, name, id)
   const sources = yield* Effect.forEach(part, ({ changed, replace, source }, at) => {
@@ -224,7 +228,7 @@ export const prepare = Effect.fnUntraced(function* (
   for (const each of all) {
     const source = { ...each, documents: upgrade(each.name, each.documents) }
     yield* checkLimits(source, onConflict === "keep", isDropped)
-    if (onConflict === "replace") yield* Schedules.refuseSwaps(source)
+    if (onConflict === "replace") yield* Schedules.refuseSwaps(source.name, source.documents)
   }
   const inputs = all.map(({ documents, name }) => ({
     name,

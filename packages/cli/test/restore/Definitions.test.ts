@@ -1,7 +1,9 @@
 // @module-tag long
-import { Collection } from "@distri/core"
+import { Backup, Client, Collection, Database } from "@distri/core"
+import { DistriNode } from "@distri/node"
 import { assert, it } from "@effect/vitest"
-import { Effect, Schema } from "effect"
+import { Context, Effect, Schema, Stream } from "effect"
+import { readFileSync } from "node:fs"
 import { newFolder } from "../../../harness/newFolder.ts"
 import { startNode } from "../inProcess.ts"
 
@@ -43,6 +45,49 @@ it.live("[BK5] a missing collection that the program lists gets its declared def
       yield* succeed("db drop notes --yes")
       yield* succeed(`${restore} ${flags}`)
       assert.include(yield* error(`db add notes {"code":"a"} --unchecked`), "unique index", flags)
+    }
+  })
+)
+
+it.live("[BK5] Backup.restore gives it that definition too, and checks the backup against it", () =>
+  Effect.gen(function* () {
+    const read = Effect.fnUntraced(function* (...codes: Array<string>) {
+      const file = (yield* backUp(...codes)).slice("restore ".length)
+      return (yield* Backup.read(Stream.make(readFileSync(file)))).collections
+    })
+    const [valid, invalid] = [yield* read("a"), yield* read("a", "a")]
+    const collections = [Collection.make("notes", { document, ...unique })]
+    const { address, context, succeed } = yield* startNode({ collections })
+    const check = Effect.fnUntraced(function* ({ documents }: Database["Service"]) {
+      yield* succeed("db drop notes --yes")
+      const { message } = yield* Effect.flip(Backup.restore(documents, invalid))
+      assert.match(message, /unique index .* nothing was restored/)
+      yield* succeed("db drop notes --yes")
+      assert.isTrue((yield* Backup.restore(documents, valid))[0]!.created)
+      assert.deepEqual(yield* documents.describe("notes"), unique)
+    })
+    yield* check(Context.get(context, Database))
+    yield* Client.use((client) => check(client as never)).pipe(
+      Effect.provide(Client.layer({ seeds: [address] })),
+      Effect.provide(DistriNode.layer)
+    )
+  })
+)
+
+it.live("[BK36] a backup that does not fit into the database is refused before any write", () =>
+  Effect.gen(function* () {
+    const restore = yield* backUp(...Array.from({ length: 300 }, () => "x".repeat(500)))
+    for (const databaseLimits of [{ maxDocuments: 150 }, { maxBytes: 80_000 }]) {
+      const collections = [Collection.make("notes", { document })]
+      const { error, succeed, text } = yield* startNode({ collections, databaseLimits })
+      yield* succeed(`db add notes {"_id":"newer","code":"a"}`)
+      for (const flags of ["--drop", "--on-conflict keep", "--filter {}"])
+        for (const last of ["--dry-run", "--yes"])
+          assert.include(
+            yield* error(`${restore} --all ${flags} ${last}`),
+            `raise databaseLimits.${Object.keys(databaseLimits)}`
+          )
+      assert.equal(yield* text("db find notes --count"), "1")
     }
   })
 )

@@ -2,7 +2,7 @@
 // @module-tag long
 import { Collection, db } from "@distri/core"
 import { assert, it } from "@effect/vitest"
-import { Effect, Schema } from "effect"
+import { Clock, Effect, Schema } from "effect"
 import { newFolder } from "../../../harness/newFolder.ts"
 import { startNode } from "../inProcess.ts"
 
@@ -27,7 +27,7 @@ class Pins extends Collection.make("pins", {
   references: { post: { to: Posts, onDelete: "refuse" } }
 }) {}
 class Counts extends Collection.make("counts", {
-  document: Struct({ _id, n: Int, title: optionalKey(_id) })
+  document: Struct({ _id, n: Int, title: optionalKey(_id), at: optionalKey(Int) })
 }) {}
 
 type Post = { readonly by?: string | null; readonly n?: number } | undefined
@@ -50,6 +50,7 @@ const start = Effect.fnUntraced(function* (
   return {
     ...node,
     edit,
+    file,
     restore: (flags: string) => node.succeed(`restore ${file} ${flags}`),
     refuse: Effect.fnUntraced(function* (flags: string, words: RegExp) {
       const before = yield* all
@@ -121,7 +122,7 @@ it.live("[BK37] a ledger loses no row", () =>
       /added documents to counts .* nothing was restored/
     )
     yield* restore("--collection counts --on-conflict replace")
-    yield* restore("--collection posts --on-conflict replace")
+    yield* restore("--collection posts --on-conflict replace --run-trigger posts.derive")
     assert.equal(yield* sum, 10)
     yield* restore("--all --filter {} --drop --yes")
     assert.deepEqual(yield* json("db find counts"), [first])
@@ -149,5 +150,102 @@ it.live("[BK30] the deletes of --filter --drop are tried before any write", () =
     yield* edit(`add posts {"_id":"newer"}`, `add counts {"n":1}`)
     for (const flag of ["--dry-run", "--yes"])
       yield* refuse(`--all --filter {} --drop ${flag}`, /posts are kept/)
+  })
+)
+
+const again = /the trigger posts.derive would write .*counts again.* --skip-trigger posts.derive/s
+
+it.live("[BK39] what a trigger does not take back is not counted again", () =>
+  Effect.gen(function* () {
+    const byReplace = Effect.flatMap(db(Counts).find(), ([first]) =>
+      db(Counts).update("all", { set: { n: (first?.n ?? 0) + 1 } }, { upsert: true })
+    )
+    for (const onAdd of [add(1), byReplace, db(Counts).add({ n: 1 })]) {
+      const { edit, refuse, restore, sum } = yield* start((before) =>
+        before ? Effect.void : onAdd
+      )
+      yield* edit("delete posts p")
+      for (const flags of ["", " --dry-run", " --filter {} --yes"])
+        yield* refuse(`--collection posts${flags}`, again)
+      yield* refuse("--collection posts --skip-trigger derive", /posts.derive/)
+      yield* restore("--collection posts --skip-trigger posts.derive")
+      assert.equal(yield* sum, 1)
+      yield* edit("delete posts p")
+      yield* restore("--collection posts --run-trigger posts.derive")
+      assert.equal(yield* sum, 2)
+    }
+  })
+)
+
+it.live("[BK39] nor is a bonus for a value that comes back, also by --field", () =>
+  Effect.gen(function* () {
+    const { edit, refuse, restore, sum } = yield* start((before, after) =>
+      after?.n === 10 && before?.n !== 10 ? add(1) : Effect.void
+    )
+    yield* edit(`update posts p {"n":0}`)
+    for (const flags of ["--on-conflict replace", "--field n --yes"])
+      yield* refuse(`--collection posts ${flags}`, again)
+    yield* restore("--collection posts --field n --yes --skip-trigger posts.derive")
+    assert.equal(yield* sum, 1)
+  })
+)
+
+it.live("[BK39] a parent that comes after its replies needs no choice", () =>
+  Effect.gen(function* () {
+    const { edit, file, restore, succeed, sum } = yield* start(counting)
+    const replies = Array.from({ length: 120 }, (_, at) => `{"_id":"a${at}","parent":"p"}`)
+    yield* succeed("db import posts -", { stdin: replies.join("\n") })
+    yield* succeed(`backup ${file} --force`)
+    yield* edit("delete posts --filter {} --yes")
+    yield* restore("--collection posts")
+    assert.equal(yield* sum, 121)
+  })
+)
+
+it.live("[BK37] --drop deletes no document that a trigger has added for a change that stays", () =>
+  Effect.gen(function* () {
+    const { edit, refuse, restore, sum } = yield* start((before, after) =>
+      before ? Effect.void : db(Counts).add({ n: after!.n! })
+    )
+    yield* edit(`add posts {"_id":"newer","n":5}`, `add counts {"n":100}`)
+    for (const flags of ["--drop", "--filter {} --drop --yes"])
+      yield* refuse(`--collection counts ${flags}`, /added documents to counts .* would stay/)
+    yield* restore(`--collection counts --filter {"n":{"$gte":10}} --drop --yes`)
+    assert.equal(yield* sum, 15)
+  })
+)
+
+it.live("[BK32] a circle that is too large for one cascade is refused before any write", () =>
+  Effect.gen(function* () {
+    const { refuse, restore, succeed, sum } = yield* start(counting)
+    const circle = (length: number) => {
+      const rows = Array.from({ length }, (_, at) => ({
+        _id: `r${at}`,
+        parent: `r${(at + 1) % length}`
+      }))
+      const stdin = rows.map((each) => JSON.stringify(each)).join("\n")
+      return succeed("db import posts - --unchecked", { stdin })
+    }
+    yield* circle(3)
+    yield* restore("--all --filter {} --drop --yes")
+    assert.equal(yield* sum, 1)
+    yield* circle(1100)
+    yield* refuse("--all --filter {} --drop --yes", /distri db delete posts r0/)
+  })
+)
+
+it.live("[BK33] [BK37] a trigger that only notes the time causes no refusal", () =>
+  Effect.gen(function* () {
+    const touch = Effect.flatMap(Clock.currentTimeMillis, (at) =>
+      db(Counts).update("all", { set: { at }, setOnInsert: { n: 0 } }, { upsert: true })
+    )
+    const { edit, json, restore } = yield* start(() => touch)
+    const first = yield* json("db find counts")
+    yield* edit(`add posts {"_id":"newer"}`, `update counts all {"title":"x"}`)
+    yield* restore("--collection counts --on-conflict replace")
+    assert.deepEqual(yield* json("db find counts"), first)
+    yield* edit("delete users u", "delete posts p")
+    yield* restore("--collection posts --collection counts --filter {} --yes")
+    assert.deepEqual(yield* json("db find counts"), first)
   })
 )

@@ -93,17 +93,21 @@ it.live("[BK34] with --drop, no document of the backup is ever missing", () =>
 it.live("[BK35] refuses a swap of unique keys during which an owner would be absent", () =>
   Effect.gen(function* () {
     const { error, file, plan, restore, schedules, succeed } = yield* start
-    const rotate = (by: number) => {
+    const rotated = (by: number) => {
       const rows = Array.from({ length: 120 }, (_, at) => ({
         _id: `m${at}`,
         rank: (at + by) % 120
       }))
       const stdin = rows.map((each) => JSON.stringify(each)).join("\n")
-      return succeed("db import monitors - --on-conflict replace", { stdin })
+      return { stdin }
     }
+    const load = "db import monitors - --on-conflict replace"
+    const rotate = (by: number) => succeed(load, rotated(by))
     yield* Effect.all([rotate(0), succeed(`backup ${file} --force`), rotate(1), plan("m7", 200)])
     for (const flags of ["--drop", "--on-conflict replace", "--filter {} --yes"])
-      assert.match(yield* error(`${restore} --all ${flags}`), /nothing was restored; first give it/)
+      assert.match(yield* error(`${restore} --all ${flags}`), /nothing was written; first give it/)
+    for (const flags of ["", " --dry-run", " --unchecked"])
+      assert.match(yield* error(load + flags, rotated(2)), /nothing was written; first give it/)
     yield* succeed(`db update monitors m0 {"rank":999}`)
     yield* succeed(`${restore} --all --drop`)
     assert.equal(yield* schedules, "a100,m7200")

@@ -55,7 +55,9 @@ export type Load = typeof Load.Type
 /** A restore deletes before it loads, so it may leave an organisation without an owner for that time. */
 const Deletion = Schema.Struct({
   ...DeleteDocuments.fields,
-  isOfRestore: Schema.optionalKey(Schema.Literal(true))
+  isOfRestore: Schema.optionalKey(Schema.Literal(true)),
+  /** Refuses to leave a cascade to the leader, which would spare nothing from its triggers. */
+  isAtomic: Schema.optionalKey(Schema.Boolean)
 })
 
 export const BulkEdit = Schema.Union([UpdateDocuments, Deletion, Load])
@@ -91,6 +93,8 @@ export class EditDocuments extends Service.make("distri/EditDocuments", {
     clashes: Schema.Array(Clash),
     /** The collections that the handlers of triggers have written in a dry run. Only the CLI of 0.6.0 reads it. */
     triggered: Schema.optionalKey(Schema.Array(Schema.String)),
+    /** The dry run has lacked some `writes` that precede it in the real run, or for that reason left out the `triggers`. */
+    lacks: Schema.optionalKey(Schema.Literals(["writes", "triggers"])),
     /** Where the writes of a dry run are kept for its next batch, if triggers may depend on them. */
     draft: Schema.optionalKey(Schema.Struct({ node: Schema.String, id: Schema.String }))
   }),

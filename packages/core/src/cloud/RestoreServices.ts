@@ -1,4 +1,4 @@
-/** The services with which a restore holds back triggers (BK32), and brings back schedules (BK35). */
+/** The services with which a restore holds back triggers (BK32), measures the room (BK36), and brings back schedules (BK35). */
 import * as Schema from "effect/Schema"
 import { FieldsSchema } from "@distri/store/command/Command"
 import { equals } from "@distri/store/value/Compare"
@@ -19,7 +19,11 @@ const TriggerWrite = Schema.Struct({
   fields: Schema.Array(Schema.String),
   /** The top-level fields that the writes name, also without an effect. An add names `_id`. */
   named: Schema.Array(Schema.String),
-  isDeleted: Schema.Boolean
+  /** Those that get the current time. They are derived from no document, and so are in neither of the other lists. */
+  stamps: Schema.Array(Schema.String),
+  isDeleted: Schema.Boolean,
+  /** Without an `id`: whether an added document matches the request's `filter`. */
+  isMatch: Schema.Boolean
 })
 export type TriggerWrite = typeof TriggerWrite.Type
 
@@ -28,9 +32,10 @@ export const changedFields = (before: Fields, after: Fields) =>
 
 /**
  * A `probe` is a dry run that leaves no draft, and lists the writes of triggers even if it is refused. A `replay` takes a
- * `Replay` as its edit, and only lists those writes.
+ * `Replay` as its edit, and only lists those writes. A `repeat` is a dry run that makes a load, takes it back, and makes
+ * it again. It lists as `repeated` what the triggers have left different from the first time (BK39).
  */
-export const Mode = Schema.Literals(["real", "dry", "probe", "replay"])
+export const Mode = Schema.Literals(["real", "dry", "probe", "replay", "repeat"])
 export type Mode = typeof Mode.Type
 
 /** Changes that only the triggers get. `after` is the stored document by default. */
@@ -54,11 +59,15 @@ export class RestoreDocuments extends Service.make("distri/RestoreDocuments", {
     edit: Schema.Uint8Array,
     follows: Schema.optionalKey(Schema.String),
     mode: Mode,
-    spared: Schema.Array(Place)
+    spared: Schema.Array(Place),
+    /** The triggers that do not run, each as `COLLECTION.NAME`. */
+    skipped: Schema.optionalKey(Schema.Array(Schema.String)),
+    filter: Schema.optionalKey(Schema.Uint8Array)
   }),
   success: Schema.Struct({
     outcome: Schema.Result(EditDocuments.successSchema, EditRefused),
-    written: Schema.Array(TriggerWrite)
+    written: Schema.Array(TriggerWrite),
+    repeated: Schema.Array(Schema.Struct({ ...Place.fields, trigger: Schema.String }))
   })
 }) {}
 
@@ -94,4 +103,20 @@ export class OwnsSchedules extends Service.make("distri/OwnsSchedules", {
   error: ReadError
 }) {}
 
-export const restoreServices = [RestoreDocuments, RestoreSchedules, OwnsSchedules] as const
+/** What documents may still take of each limit of the database. */
+export class MeasureRoom extends Service.make("distri/MeasureRoom", {
+  callers: requireCloudKey,
+  repeat: "read",
+  success: Schema.Struct({
+    maxBytes: Schema.Number,
+    maxDocuments: Schema.Number,
+    memory: Schema.Number
+  })
+}) {}
+
+export const restoreServices = [
+  RestoreDocuments,
+  RestoreSchedules,
+  OwnsSchedules,
+  MeasureRoom
+] as const

@@ -8,7 +8,8 @@
 import * as Tree from "../tree/Tree.ts"
 import type { Index, State } from "./State.ts"
 
-const bytesPerPosting = 8
+/** @category configuration */
+export const bytesPerPosting = 8
 
 /** At most `state.bytes`. Visits every collection. @category getters */
 export const of = ({ bytes, collections }: State): number => {

@@ -29,7 +29,7 @@ interface Run {
   backup: Model.State
   /** The schedules at the last observation. */
   seen: Model.State["schedules"]
-  /** Numbers the channels, whose real ids the model does not know. */
+  /** Numbers the channels and bonuses, whose real ids the model does not know. */
   channels: number
 }
 
@@ -39,7 +39,7 @@ const messages: Record<Model.Reason, RegExp> = {
   lossy: /which the backup has|refer to/,
   noMatch: /no (matching )?document/,
   occupied: /already has documents/,
-  triggers: /trigger/
+  triggers: /triggers? (?!.*--skip-trigger)/
 }
 
 const asDocuments = ({ schedules }: Model.State) =>
@@ -100,7 +100,14 @@ const plan = (run: Run, write: Write, deleted: Set<string>): Array<Action> => {
   const gone = (["parent", "assignee"] as const).filter((it) => project && !exists(write.put[it]))
   const document = { ...write.put, ...Object.fromEntries(gone.map((path) => [path, null])) }
   const channel = { _id: Model.idOf(team, "channels", ++run.channels), team }
-  const written = _id === team ? [document, channel] : [document]
+  const written: Array<Model.Doc> = _id === team ? [document, channel] : [document]
+  if (Model.nameOf(document) === "signups" && !exists(_id)) {
+    const points = (Model.find(documents, Model.tallyId)?.points ?? 0) + 1
+    written.push(
+      { _id: Model.idOf(team, "bonuses", run.channels), team, signup: _id },
+      { _id: Model.tallyId, team: "z", points }
+    )
+  }
   run.state = { schedules, documents: Model.merged(documents, written) }
   if (exists(_id)) return [open(_id).update(_id, { set: Struct.omit(document, ["_id"]) })]
   return [open(_id).add({ ...document, ...(project && { subtasks: 0, isUnassigned: false }) })]
@@ -121,10 +128,17 @@ const flags: Record<Model.Restore["mode"], string> = {
 const command = Effect.fnUntraced(function* (
   run: Run,
   name: string,
-  [line, confirm]: readonly [string, string],
+  [given, confirm]: readonly [string, string],
   { excuses = [], reasons, state }: Model.Verdict
 ) {
-  const preview = yield* run.cloud.command(`${line} --dry-run`)
+  let line = given
+  let preview = yield* run.cloud.command(`${line} --dry-run`)
+  // Only the triggers of signups may need a choice, and the model expects them to be skipped.
+  for (let asked; (asked = /--skip-trigger (signups\S+)/.exec(preview.stderr));) {
+    if (line.includes(asked[1]!)) return yield* Effect.fail(`asked twice\n${preview.stderr}`)
+    line += ` --skip-trigger ${asked[1]}`
+    preview = yield* run.cloud.command(`${line} --dry-run`)
+  }
   yield* observe(run, "after a dry run, ")
   const { ok, stderr } = yield* run.cloud.command(line + confirm)
   if (ok && reasons.length > 0) return yield* Effect.fail(`accepted, although it is ${reasons}`)

@@ -1,7 +1,16 @@
 /** Generates the steps of a seed. Each is valid in any state, so a history can be shrunk by leaving steps out. */
 import { Random } from "../../../../simulation/src/random/Random.ts"
 import type { Settings } from "../cloud.ts"
-import { byId, type Doc, idOf, type Name, names, type Restore } from "./model.ts"
+import {
+  byId,
+  type Doc,
+  idOf,
+  type Name,
+  names,
+  type Restore,
+  signupNames,
+  teamNames
+} from "./model.ts"
 
 /** `put` first adds the team and the project if they are missing, and leaves out other missing targets. */
 export type Write =
@@ -57,7 +66,7 @@ export const generate = (seed: number): History => {
   })
   const restore = (): Restore => {
     const team = pickTeam()
-    const some = () => random.sample(names, random.integer(1, 3))
+    const some = () => random.sample(teamNames, random.integer(1, 3))
     const filtered = () => random.pick(["replace", "keep", "drop", "keep and drop"] as const)
     const whole = () => random.pick(["replace", "keep", "drop", "fail"] as const)
     return random.pick<() => Restore>([
@@ -84,7 +93,20 @@ export const generate = (seed: number): History => {
       .toSorted(byId),
     onConflict: random.pick(["fail", "keep", "replace", "update"])
   })
+  const hasSignups = seed % 4 === 3
+  const signup = (team = pickTeam()): Write => ({ put: { _id: pickId(team, "signups"), team } })
+  const ofSignups = (): Step => {
+    if (random.chance(0.5))
+      return mutation([random.chance(0.4) ? signup() : { delete: anyId("signups") }])
+    return {
+      kind: "restore",
+      mode: random.pick(["replace", "keep", "drop", "drop"]),
+      collections: random.sample(signupNames, random.integer(1, 2)),
+      ...random.pick([{}, { filter: {} }, { filter: { team: pickTeam() } }])
+    }
+  }
   const step = (): Step => {
+    if (hasSignups && random.chance(0.6)) return ofSignups()
     const roll = random.next()
     if (roll < 0.35) return mutation(Array.from({ length: random.integer(1, 3) }, write))
     if (roll < 0.42) return { kind: "db delete", id: deleted() }
@@ -97,7 +119,8 @@ export const generate = (seed: number): History => {
     return mutation([
       ...members.flatMap((id) => [member(team, id), schedule(id)]),
       ...Array.from({ length: tasks }, (_, at) => ({ put: task(team, at) })),
-      schedule(pickId(team, "tasks"))
+      schedule(pickId(team, "tasks")),
+      ...(hasSignups ? [signup(team), signup(team)] : [])
     ])
   }
   return {

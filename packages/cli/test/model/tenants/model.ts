@@ -4,7 +4,10 @@
  */
 import { Array as Arr } from "effect"
 
-export const names = ["teams", "channels", "members", "projects", "tasks", "totals"] as const
+export const teamNames = ["teams", "channels", "members", "projects", "tasks", "totals"] as const
+/** Each new signup gets a bonus, and counts in the one tally. A delete takes back neither, and a restore repeats neither. */
+export const signupNames = ["signups", "bonuses", "tallies"] as const
+export const names = [...teamNames, ...signupNames] as const
 export type Name = (typeof names)[number]
 
 /** An id names its team and its collection, as in `a-tasks-1`. A team's own id has the same form. */
@@ -15,6 +18,7 @@ export interface Doc {
   readonly parent?: string | null
   readonly assignee?: string | null
   readonly points?: number
+  readonly signup?: string
 }
 
 export interface State {
@@ -35,6 +39,7 @@ export interface Verdict {
 export const idOf = (team: string, name: Name, at: number | string = 0) =>
   `${team[0]}-${name}-${at}`
 export const nameOf = ({ _id }: Pick<Doc, "_id">) => _id.split("-")[1] as Name
+export const tallyId = idOf("z", "tallies")
 export const find = (all: ReadonlyArray<Doc>, id: unknown) => all.find(({ _id }) => _id === id)
 
 /** The fields whose references cascade. `assignee` is cleared. */
@@ -44,7 +49,10 @@ const cascading: Record<Name, ReadonlyArray<"team" | "project" | "parent">> = {
   members: ["team"],
   projects: ["team"],
   tasks: ["project", "parent"],
-  totals: []
+  totals: [],
+  signups: ["team"],
+  bonuses: [],
+  tallies: []
 }
 
 const isOrphan = (all: ReadonlyArray<Doc>, document: Doc) =>
@@ -84,10 +92,11 @@ export const recounted = (all: ReadonlyArray<Doc>, task: Doc) => ({
   isUnassigned: task.assignee === null
 })
 
-/** All documents as the cloud must have them, apart from the ids of channels, and totals of zero. */
+/** All documents as the cloud must have them, apart from the ids of channels and bonuses, and totals of zero. */
 export const withDerived = (all: ReadonlyArray<Doc>): Array<Doc> => [
   ...all.map((each) => {
     if (nameOf(each) === "channels") return { ...each, _id: idOf(each.team, "channels") }
+    if (nameOf(each) === "bonuses") return { ...each, _id: `${each.signup}-bonus` }
     return nameOf(each) === "tasks" ? recounted(all, each) : each
   }),
   ...Object.entries(Arr.groupBy(inCollection(all, "tasks"), ({ team }) => team)).map(
@@ -144,7 +153,15 @@ export const restore = (state: State, backup: State, how: Restore, serial: numbe
   }
   const [keeps, drops] = [mode.includes("keep"), /drop|unchecked/.test(mode)]
   const part = filter ? partOf(state.documents, backup.documents, matches) : matches
-  const written = part.filter(({ _id }) => !keeps || !find(state.documents, _id))
+  // The tally is left to its trigger if that would count a signup which stays deleted.
+  const leavesTally =
+    mode !== "unchecked" &&
+    inCollection(backup.documents, "signups").some(
+      ({ _id }) => !find(state.documents, _id) && !find(part, _id)
+    )
+  const written = part.filter(
+    ({ _id }) => !(keeps || (leavesTally && _id === tallyId)) || !find(state.documents, _id)
+  )
   const isNewer = (each: Doc) => drops && isSelected(each) && !find(backup.documents, each._id)
   // A team comes back with its channel. If the restore leaves that out, the trigger adds another.
   const added = inCollection(written, "teams")
@@ -160,8 +177,18 @@ export const restore = (state: State, backup: State, how: Restore, serial: numbe
     schedules: { ...state.schedules, ...Object.fromEntries(owned) }
   })
   const channels = inCollection(after.documents, "channels")
-  const tasksOf = (all: ReadonlyArray<Doc>) =>
-    JSON.stringify(inCollection(all, "tasks").toSorted(byId))
+  const staying = inCollection(after.documents, "signups").filter(
+    ({ _id }) => !find(backup.documents, _id)
+  )
+  const bonusesOf = (all: ReadonlyArray<Doc>) => all.filter(({ signup }) => find(staying, signup))
+  const tallyOf = (all: ReadonlyArray<Doc>) => find(all, tallyId)?.points
+  const losesCount =
+    bonusesOf(after.documents).length < bonusesOf(state.documents).length ||
+    (staying.length > 0 && tallyOf(after.documents) !== tallyOf(state.documents))
+  const differ = (name: Name) =>
+    listOf(filter ? after.documents : documents, name) !== listOf(backup.documents, name)
+  // Any newer channel may be that of a newer team.
+  const losesChannel = differ("teams") && inCollection(state.documents, "channels").some(isNewer)
   return {
     state: after,
     reasons: reasonsOf({
@@ -171,16 +198,21 @@ export const restore = (state: State, backup: State, how: Restore, serial: numbe
         ({ _id }) => find(backup.documents, _id) && !find(after.documents, _id)
       ),
       occupied: mode === "fail" && state.documents.some(isSelected),
-      triggers: mode === "drop" && !filter && collections.some((each) => /teams|tasks/.test(each))
+      triggers:
+        losesCount ||
+        (mode === "drop" && !filter && collections.some((each) => /teams|tasks|signups/.test(each)))
     }),
     excuses: reasonsOf({
       noMatch: matches.length === 0,
       occupied: mode === "fail" && (collections.length === 0 || collections.includes("totals")),
       // What triggers derive from a later change may contradict the backup.
-      triggers: tasksOf(filter ? after.documents : documents) !== tasksOf(backup.documents)
+      triggers: differ("tasks") || differ("signups") || losesChannel
     })
   }
 }
+
+const listOf = (all: ReadonlyArray<Doc>, name: Name) =>
+  JSON.stringify(inCollection(all, name).toSorted(byId))
 
 export const byId = (a: Doc, b: Doc) => (a._id < b._id ? -1 : 1)
 

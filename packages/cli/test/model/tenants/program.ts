@@ -1,12 +1,12 @@
 /**
  * Teams, whose deletion both clears and deletes tasks. Triggers write the changed task, its parent, a total, and a
- * channel with a new id. Members and tasks own schedules.
+ * channel with a new id. Those of signups ignore deletes. Members and tasks own schedules.
  */
 import { asSystem, Collection, db } from "@distri/core"
 import { Effect, Option, Schema } from "effect"
 import { deepStrictEqual } from "node:assert"
 import { Queue } from "../../../../cluster/src/index.ts"
-import { type Doc, idOf, type Name, names, type State } from "./model.ts"
+import { type Doc, idOf, type Name, names, type State, tallyId } from "./model.ts"
 
 const { Boolean, Int, NullOr, String: Id, Struct } = Schema
 const base = { _id: Id, team: Id }
@@ -46,6 +46,21 @@ const Tasks = Collection.make("tasks", {
   open: true
 })
 const Totals = Collection.make("totals", { document: Struct({ ...base, points: Int }), open: true })
+const Signups = Collection.make("signups", {
+  ...ofTeam,
+  triggers: [
+    { name: "bonus", on: ["add"] },
+    { name: "tally", on: ["add"] }
+  ]
+})
+const Bonuses = Collection.make("bonuses", {
+  document: Struct({ ...base, signup: Id }),
+  open: true
+})
+const Tallies = Collection.make("tallies", {
+  document: Struct({ ...base, points: Int }),
+  open: true
+})
 
 export const collections: Record<Name, any> = {
   teams: Teams,
@@ -53,7 +68,10 @@ export const collections: Record<Name, any> = {
   members: Members,
   projects: Projects,
   tasks: Tasks,
-  totals: Totals
+  totals: Totals,
+  signups: Signups,
+  bonuses: Bonuses,
+  tallies: Tallies
 }
 
 export class Reminders extends Queue.make("reminders", Int) {}
@@ -61,6 +79,12 @@ export class Reminders extends Queue.make("reminders", Int) {}
 /** A trigger that `checksState` stops at the first mismatch, which hides its later consequences. */
 const handlersOf = (checksState: boolean) => [
   Teams.trigger("channel", ({ id }) => Effect.asVoid(db(Channels).add({ team: id }))),
+  Signups.trigger("bonus", ({ after, id }) =>
+    Effect.asVoid(db(Bonuses).add({ team: after!.team, signup: id }))
+  ),
+  Signups.trigger("tally", () =>
+    db(Tallies).update(tallyId, { inc: { points: 1 }, set: { team: "z" } }, { upsert: true })
+  ),
   Tasks.trigger("flag", function* ({ after, id }) {
     if (after && after.isUnassigned !== (after.assignee === null))
       yield* db(Tasks).update(id, { set: { isUnassigned: after.assignee === null } })
@@ -101,6 +125,7 @@ export const read = asSystem(function* () {
       Array<Doc>
     >)
       if (name === "channels") documents.push({ ...each, _id: idOf(each.team, name) })
+      else if (name === "bonuses") documents.push({ ...each, _id: `${each.signup}-bonus` })
       else if (name !== "totals" || each.points !== 0) documents.push(each)
   const schedules = (yield* Reminders.listSchedules()).map(({ id, value }) => [id, value])
   return { documents, schedules: Object.fromEntries(schedules) } as State

@@ -204,7 +204,7 @@ const commit = Effect.fnUntraced(function* <E>(
   while (steps.length > 0) {
     const operations = steps.map(({ operation }) => operation)
     const swaps = isPart && operations.some(({ _tag }) => _tag === "DeleteDocument")
-    const options = swaps ? { timeout, idempotencyKey: yield* newSwapKey() } : { timeout }
+    const options = swaps ? { timeout, idempotencyKey: yield* newKey(swapKeyPrefix) } : { timeout }
     const result = yield* Effect.result(target.execute({ _tag: "Batch", operations }, options))
     if (result._tag === "Success") return { written: steps.length, matched: result.success.matched }
     const error = result.failure
@@ -222,10 +222,10 @@ const commit = Effect.fnUntraced(function* <E>(
 })
 
 /** @internal */
-export const newSwapKey = () =>
+export const newKey = (prefix: string) =>
   Effect.map(
     Effect.all([Clock.currentTimeMillis, Random.nextInt]),
-    (parts) => swapKeyPrefix + parts.join("/")
+    (parts) => prefix + parts.join("/")
   )
 
 /** Long enough to outlast an election, or backpressure from the log. */

@@ -26,7 +26,9 @@ import * as Base from "@distri/store/state/Base"
 import { definitionOf } from "@distri/store/state/Builds"
 import * as Collections from "@distri/store/state/Collections"
 import { digest } from "@distri/store/state/Digest"
+import * as Footprint from "@distri/store/state/Footprint"
 import { keysOf } from "@distri/store/state/IndexKeys"
+import * as Size from "@distri/store/state/Size"
 import { empty, type State } from "@distri/store/state/State"
 import * as Tree from "@distri/store/tree/Tree"
 import { jsonBytes } from "@distri/store/value/Canonical"
@@ -40,10 +42,11 @@ import { Disk } from "../../log/storage/Disk.ts"
 import { inspectFolder } from "../../log/storage/Recovery.ts"
 import * as Options from "../../Options.ts"
 import * as Sha256 from "../../sha256.ts"
-import { bulkLoad, type LoadOptions, loadOptions, newSwapKey } from "../caller/BulkLoad.ts"
+import { bulkLoad, type LoadOptions, loadOptions, newKey } from "../caller/BulkLoad.ts"
 import { upsertOf } from "../caller/internal/replacePlan.ts"
 import { DatabaseFull, type ReadError, type WriteError } from "../protocol/DatabaseError.ts"
 import type { Documents } from "../protocol/Documents.ts"
+import { declaredKeyPrefix, swapKeyPrefix } from "../protocol/internal/swapKey.ts"
 import { FileRecords, referencesIn } from "./internal/fileRecords.ts"
 import { mentionedIds } from "./internal/mentionedIds.ts"
 import { decodeAll } from "./internal/replica.ts"
@@ -271,8 +274,8 @@ const checkRestoreOptions = Options.checker<RestoreOptions>("Backup.restore", {
 })
 
 /**
- * Writes collections of a backup into a running cloud. A missing collection is created with the definition in
- * the backup; an existing one keeps its own, also with `drop`. To restore under another name, pass `{ ...collection, name }`.
+ * Writes collections of a backup into a running cloud. A missing collection gets the definition that the node
+ * declares, or else the backup's; an existing one keeps its own, also with `drop`. To restore under another name, pass `{ ...collection, name }`.
  *
  * With `onConflict: "fail"` and without `drop`, nothing is written if any of the collections has a document.
  * It suspends the bound (`keep`) of each collection that it writes.
@@ -297,6 +300,20 @@ export const restore = Effect.fnUntraced(function* <E, E2 = never>(
   if (drop)
     for (const each of collections) yield* checkFit(each, yield* describe(target, each.name))
   yield* checkFiles(target, collections, onConflict === "keep")
+  const created = new Set<string>()
+  const create = Effect.fnUntraced(
+    function* (each: Collection<E2>) {
+      const { definition, name } = each
+      const idempotencyKey = yield* newKey(declaredKeyPrefix)
+      const creation = { _tag: "CreateCollection", collection: name, ...definition } as const
+      yield* target.execute(creation, { idempotencyKey })
+      created.add(name)
+      yield* checkFit(each, yield* describe(target, name))
+    },
+    Effect.catchIf(Schema.is(CollectionExists), () => Effect.void)
+  )
+  // Only the node knows the declared definitions. In a full database, the deletes must come first.
+  for (const each of collections) yield* Effect.catchIf(create(each), isFull, () => Effect.void)
   // The bound of a later collection could cascade into an earlier one.
   for (const { name } of collections.slice(1)) yield* suspendBound(target, name)
   // First, because such a document may take the room or a unique key of the backup's.
@@ -311,16 +328,12 @@ export const restore = Effect.fnUntraced(function* <E, E2 = never>(
   const writer = { ...target, execute } as Documents<E>
   return yield* Effect.forEach(
     collections,
-    Effect.fnUntraced(function* ({ definition, documents, name }) {
-      const created = yield* target
-        .execute({ _tag: "CreateCollection", collection: name, ...definition })
-        .pipe(
-          Effect.as(true),
-          Effect.catchIf(Schema.is(CollectionExists), () => Effect.succeed(false))
-        )
+    Effect.fnUntraced(function* (each) {
+      const { documents, name } = each
+      yield* create(each)
       yield* suspendBound(target, name)
       const counts = yield* bulkLoad(writer, name, documents, { ...loading, onConflict })
-      return { collection: name, created, ...counts }
+      return { collection: name, created: created.has(name), ...counts }
     })
   )
 })
@@ -349,7 +362,7 @@ const deleteOthers = Effect.fnUntraced(function* <E, E2>(
     for (const $in of Arr.chunksOf(others, batchMax))
       yield* target.execute(
         { _tag: "DeleteDocuments", collection, filter: { _id: { $in } } },
-        { timeout, idempotencyKey: yield* newSwapKey() }
+        { timeout, idempotencyKey: yield* newKey(swapKeyPrefix) }
       )
     cursor = next
   } while (cursor !== undefined)
@@ -430,6 +443,29 @@ const requireEmpty = Effect.fnUntraced(function* <E>(
     })
 })
 
+/** Returns what a document and its index entries count towards each limit. `memory` is an estimate. @internal */
+export const sizerFor = Effect.fnUntraced(function* (options: Definition) {
+  const indexes = (options.indexes ?? []).map((index) => ({ ...index, unique: !!index.unique }))
+  const sized = Collections.make({ uid: start, name: "", options, indexes })
+  const nowMs = yield* Clock.currentTimeMillis
+  return (document: Document) => {
+    const size = { bytesMax: 0, maxBytes: 0, maxDocuments: 0, memory: 0 }
+    const each = Collections.toStored(sized, document, start, normalize)
+    if (each._tag !== "Stored" || each.stored.expiresMs <= nowMs) return size
+    const delta = Work.finish(Collections.deltaOf(sized, undefined, each.stored))
+    if (delta._tag !== "Growth") return size
+    size.maxBytes = each.stored.bytes
+    size.memory = Footprint.ofDocument(document)
+    for (const [at, { bytes, keys }] of delta.indexChanges.entries()) {
+      const hasPostings = sized.indexes[at]!.postings !== undefined
+      const used = hasPostings ? Math.min(bytes, Size.bytesPerPosting * keys.length) : bytes
+      size.maxBytes += used
+      size.memory += used + (hasPostings ? 0 : Footprint.bytesPerIndexEntry * keys.length)
+    }
+    return { ...size, bytesMax: delta.bytes, maxDocuments: 1 }
+  }
+})
+
 /** Fails if the documents do not fit `stored`, which may be stricter than their definition in the backup (BK5). @internal */
 export const checkFit = Effect.fnUntraced(function* <E>(
   { definition, documents, name }: Collection<E>,
@@ -445,15 +481,8 @@ export const checkFit = Effect.fnUntraced(function* <E>(
       "raise documentsMax"
     )
   if (stored?.bytesMax !== undefined) {
-    const indexes = (stored.indexes ?? []).map((index) => ({ ...index, unique: !!index.unique }))
-    const sized = Collections.make({ uid: start, name, options: stored, indexes })
-    const nowMs = yield* Clock.currentTimeMillis
-    const sizes = Stream.map(documents, (document) => {
-      const each = Collections.toStored(sized, document, start, normalize)
-      if (each._tag !== "Stored" || each.stored.expiresMs <= nowMs) return 0
-      const delta = Work.finish(Collections.deltaOf(sized, undefined, each.stored))
-      return delta._tag === "Growth" ? delta.bytes : 0
-    })
+    const sizeOf = yield* sizerFor(stored)
+    const sizes = Stream.map(documents, (document) => sizeOf(document).bytesMax)
     if ((yield* Stream.runSum(sizes)) > stored.bytesMax)
       return yield* refuse(
         `has more than the ${stored.bytesMax} bytes that it may hold`,

@@ -56,8 +56,8 @@ export interface Operator {
   readonly name: string
   /** Gets the collections that the handlers of triggers write. */
   readonly triggered?: Set<string>
-  /** For a dry run that lacks documents which the triggers may need. */
-  readonly skipsTriggers?: boolean
+  /** For a restore, and for a dry run that lacks documents which the triggers may need. */
+  readonly skips?: (trigger: Trigger) => boolean
 }
 
 /** Set for the writes of an operator. */
@@ -71,10 +71,9 @@ export const GivesWay = Context.Reference("@distri/core/functions/GivesWay", {
 })
 
 /** Lets a restore see and skip the writes of the handlers of triggers. */
-export const TriggerWrites = Context.Reference<(write: DbWrite["Service"]) => DbWrite["Service"]>(
-  "@distri/core/functions/TriggerWrites",
-  { defaultValue: () => (write) => write }
-)
+export const TriggerWrites = Context.Reference<
+  (write: DbWrite["Service"], trigger: Trigger) => DbWrite["Service"]
+>("@distri/core/functions/TriggerWrites", { defaultValue: () => (write) => write })
 
 /** The author of what a large cascade changes. */
 export const cascadeService = "distri/Cascade"
@@ -196,14 +195,14 @@ export class TriggerQueue {
 
   *#runEach(context: Context.Context<never>): Effect.fn.Return<void> {
     const tx = this.#tx
-    const skipsTriggers = Context.get(context, Operator)?.skipsTriggers
+    const skips = Context.get(context, Operator)?.skips
     const author = authorOf(tx, context)
     const contextFor = memoize((trigger: Trigger) => contextOf(tx, trigger, context))
     for (; this.#done < this.#pending.length; this.#done += 1) {
-      if (skipsTriggers) continue
       const pending = this.#pending[this.#done]!
       const { chain, steps, trigger } = pending
       const { history, on, source } = trigger
+      if (skips?.(trigger)) continue
       this.#chain = chain
       if (!history) yield* finishCascades(tx, source, steps.at(-1)!.change)
       const key = keyOf(steps[0]!.change, trigger)
@@ -398,7 +397,7 @@ const contextOf = (tx: Transaction, trigger: Trigger, ofWriter: Context.Context<
     triggered?.add(definition.collection)
     return tx.writeInTrigger(definition, operation)
   }
-  services.set(DbWrite.key, Context.get(ofWriter, TriggerWrites)(write))
+  services.set(DbWrite.key, Context.get(ofWriter, TriggerWrites)(write, trigger))
   return Context.makeUnsafe<never>(services.set(Acting.key, system))
 }
 

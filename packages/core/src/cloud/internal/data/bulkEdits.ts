@@ -14,6 +14,7 @@ import type * as Collection from "../../../database/collection/Collection.ts"
 import type { FunctionHost } from "../../../database/node/FunctionHost.ts"
 import { unknownFile } from "../../../database/node/internal/fileRecords.ts"
 import { isSystemCollection } from "../../../database/node/internal/systemCollections.ts"
+import type { Trigger } from "../../../database/node/internal/triggers.ts"
 import { DbRead } from "../../../functions/DbRead.ts"
 import type * as LocalMutations from "../../../functions/node/LocalMutations.ts"
 import type * as LocalQueries from "../../../functions/node/LocalQueries.ts"
@@ -47,13 +48,15 @@ interface Node {
 }
 
 export const layer = (node: Node) => {
-  const handle: Restores.Edit = ({ edit, follows }, mode) =>
-    Effect.flatMap(unpack(mode === "replay" ? Replay : BulkEdit, edit), (decoded) =>
-      editDocuments(node, decoded, mode, follows)
+  const handle: Restores.Edit = ({ edit, ...how }) =>
+    Effect.flatMap(unpack(how.mode === "replay" ? Replay : BulkEdit, edit), (decoded) =>
+      editDocuments(node, decoded, how)
     )
   return Layer.mergeAll(
     FindMatches.toLayer((request) => findMatches(node, request)),
-    EditDocuments.toLayer((request) => handle(request, request.isDryRun ? "dry" : "real")),
+    EditDocuments.toLayer((request) =>
+      handle({ ...request, mode: request.isDryRun ? "dry" : "real" })
+    ),
     Restores.layer(handle)
   )
 }
@@ -106,11 +109,11 @@ const findMatches = Effect.fnUntraced(function* (
 const Counts = Schema.Struct({ matched: Schema.Natural, modified: Schema.Natural })
 const Outcome = Schema.fromJsonString(Schema.toCodecJson(Schema.Union([EditRefused, Counts])))
 
-const editDocuments = (node: Node, edit: Edit, mode: Mode, follows: string | undefined) =>
-  Effect.tapError(run(node, edit, mode, follows), ({ position, reason }) =>
+const editDocuments = (node: Node, edit: Edit, how: Restores.How) =>
+  Effect.tapError(run(node, edit, how.mode, how), ({ position, reason }) =>
     // What ends `addTogether` as a defect has no position.
     edit._tag === "Load" && position === undefined && reason._tag !== "InvalidCommand"
-      ? run(node, edit, "locate", follows)
+      ? run(node, edit, "locate", how)
       : Effect.void
   )
 
@@ -134,7 +137,7 @@ const run = Effect.fnUntraced(function* (
   node: Node,
   edit: Edit,
   mode: Mode | "locate",
-  follows: string | undefined
+  { follows, repeating, skipped = [] }: Restores.How
 ) {
   const isDryRun = mode !== "real"
   const definition = yield* definitionOf(node, edit.collection)
@@ -152,16 +155,18 @@ const run = Effect.fnUntraced(function* (
     trace.clashes = []
     if (isStarved) return yield* starved(edit)
     if (edit._tag === "Replay") return yield* Restores.replay(definition, edit)
-    if (edit._tag !== "Load") return yield* editMatches(definition, edit)
+    if (edit._tag !== "Load")
+      return yield* Effect.tap(editMatches(definition, edit), Restores.checkAtomic(edit))
     if (++runs > runsMaxOf(edit)) return yield* starved(edit)
     return mode !== "locate" && (yield* addTogether(node.host, definition, edit, trace))
       ? { matched: 0, modified: edit.operations.length }
       : yield* writeEach(node.host, definition, edit, isDryRun, trace)
   })
+  const whole = repeating?.(definition, writing) ?? writing
   const isOfRestore = edit._tag === "Load" ? edit.origin === "backup" : "isOfRestore" in edit
   const checked = isOfRestore
-    ? RequiredMembers.unchecked(writing)
-    : RequiredMembers.checkedAfter(writing)
+    ? RequiredMembers.unchecked(whole)
+    : RequiredMembers.checkedAfter(whole)
   const batch = isDryRun && mayFire(node.host, edit) ? node.dryRuns(follows) : undefined
   const block = asSystem(batch?.run(checked) ?? checked).pipe(
     Effect.mapError((reason) =>
@@ -173,14 +178,17 @@ const run = Effect.fnUntraced(function* (
   ) as Effect.Effect<string, string>
   const key = isDryRun ? undefined : (yield* CurrentRequest).idempotencyKey
   const [mutations, triggered] = [yield* node.mutations, new Set<string>()]
-  const commit = (skipsTriggers: boolean) =>
-    asOperator(mutations(EditDocuments._tag, block, key), { skipsTriggers, triggered })
-  const committing = Effect.catchDefect(commit(false), (defect) => {
+  let skipsAll = false
+  const skips = (trigger: Trigger) => skipsAll || skipped.includes(Restores.nameOf(trigger))
+  const commit = Effect.suspend(() =>
+    asOperator(mutations(EditDocuments._tag, block, key), { skips, triggered })
+  )
+  const committing = Effect.catchDefect(commit, (defect) => {
     // A trigger may have missed a document that the real run stores first.
     const lacksWrites = batch && (batch.isIncomplete || trace.absent.length > 0)
     if (!lacksWrites || !(defect instanceof InvalidCommand)) return Effect.die(defect)
-    batch.isIncomplete = true
-    return commit(true)
+    batch.isIncomplete = skipsAll = true
+    return commit
   })
   const text = yield* committing.pipe(
     // The refusal is stored under the same key, so that no earlier attempt can commit after it.
@@ -201,5 +209,6 @@ const run = Effect.fnUntraced(function* (
   const seen = isDryRun && triggered.size > 0 ? { triggered: [...triggered] } : {}
   const kept = batch && mode === "dry" && { draft: yield* batch.keep }
   const absent = isDryRun ? trace.absent : []
-  return { ...outcome, absent, clashes: trace.clashes, ...seen, ...kept }
+  const lacking = batch?.isIncomplete && ({ lacks: skipsAll ? "triggers" : "writes" } as const)
+  return { ...outcome, absent, clashes: trace.clashes, ...seen, ...kept, ...lacking }
 })

@@ -1,4 +1,6 @@
 /** Serves `RestoreServices.ts`. */
+import * as Arr from "effect/Array"
+import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
@@ -6,24 +8,32 @@ import * as Schema from "effect/Schema"
 import * as Struct from "effect/Struct"
 import { FieldsSchema, operatorNames } from "@distri/store/command/Command"
 import { InvalidCommand } from "@distri/store/command/Refusal"
-import type { Fields } from "@distri/store/value/Value"
+import { compile } from "@distri/store/filter/compile"
+import * as Filter from "@distri/store/filter/Filter"
+import { isDate } from "@distri/store/value/Compare"
+import type { Document, Fields, Value } from "@distri/store/value/Value"
+import type { Change } from "@distri/store/watch/Change"
 import type { Any } from "../../../database/collection/Collection.ts"
+import { idsAt } from "../../../database/collection/internal/checkedReferences.ts"
 import { fieldOf } from "../../../database/collection/internal/upgrades/differences.ts"
-import type { Database } from "../../../database/node/Database.ts"
+import { Database } from "../../../database/node/Database.ts"
 import {
   isSystemCollection,
   schedulesCollection
 } from "../../../database/node/internal/systemCollections.ts"
+import type { Trigger } from "../../../database/node/internal/triggers.ts"
 import { RawDatabase } from "../../../database/node/RawDatabase.ts"
 import { DbRead } from "../../../functions/DbRead.ts"
 import type { DbError, DbOperation, DbWrite } from "../../../functions/DbWrite.ts"
 import type { Returned } from "../../../functions/dbWrites.ts"
+import { Cascades } from "../../../functions/references/storage.ts"
 import type { Applied } from "../../../functions/transaction/apply.ts"
-import { CurrentTransaction } from "../../../functions/transaction/Transaction.ts"
+import { CurrentTransaction, type Transaction } from "../../../functions/transaction/Transaction.ts"
 import { TriggerWrites } from "../../../functions/transaction/triggers.ts"
-import type { EditDocuments, EditRefused } from "../../BulkEditServices.ts"
+import type { EditByFilter, EditDocuments, EditRefused } from "../../BulkEditServices.ts"
 import {
   changedFields,
+  MeasureRoom,
   type Mode,
   OwnsSchedules,
   type Place,
@@ -36,41 +46,145 @@ import { unpackAs } from "./unpack.ts"
 type Write = DbWrite["Service"]
 type Request = (typeof RestoreDocuments.payloadSchema)["Type"]
 
+export interface How extends Pick<Request, "follows" | "mode" | "skipped"> {
+  /** Wraps the writes of the edit. */
+  readonly repeating?: <A, E, R>(
+    definition: Any,
+    writing: Effect.Effect<A, E, R>
+  ) => Effect.Effect<A, E, R | Transaction>
+}
+
 export type Edit = (
-  request: Pick<Request, "edit" | "follows">,
-  mode: Mode
+  request: How & Pick<Request, "edit">
 ) => Effect.Effect<(typeof EditDocuments.successSchema)["Type"], EditRefused>
 
 export const layer = (edit: Edit): Layer.Layer<never, never, Database> =>
   Layer.mergeAll(
+    MeasureRoom.toLayer(() => Database.useSync(({ fullness }) => fullness!().room)),
     OwnsSchedules.toLayer(ownsSchedules),
     RestoreSchedules.toLayer(restoreSchedules),
-    RestoreDocuments.toLayer(({ mode, spared, ...request }) => {
-      const notes: Notes = new Map()
-      const wrap = (write: Write) =>
-        sparing(spared, mode === "probe" || mode === "replay" ? noting(notes, mode, write) : write)
-      return Effect.result(Effect.provideService(edit(request, mode), TriggerWrites, wrap)).pipe(
-        Effect.map((outcome) => ({
-          outcome,
-          written: Array.from(notes.values(), ({ after, before, sums, ...place }) => ({
-            ...place,
-            fields: changedFields(before ?? {}, after ?? {}),
-            named: [...sums.keys()].filter((field) => sums.get(field) !== 0),
-            isDeleted: after === undefined
-          }))
-        }))
-      )
-    })
+    RestoreDocuments.toLayer((request) => restoreDocuments(edit, request))
   )
+
+export const nameOf = ({ name, source }: Trigger) => `${source.collection}.${name}`
+
+const restoreDocuments = Effect.fnUntraced(function* (
+  edit: Edit,
+  { filter, spared, ...request }: Request
+) {
+  const { mode } = request
+  const parsed = filter && Filter.parse(yield* Effect.orDie(unpackAs(FieldsSchema, filter)))
+  const clock = yield* Clock.clockWith(Effect.succeed)
+  const seen: Seen = {
+    notes: new Map(),
+    writers: new Map(),
+    changes: new Set(),
+    repeated: [],
+    matches: parsed?._tag === "Filter" ? compile(parsed.node) : () => true,
+    clock,
+    startMs: clock.currentTimeMillisUnsafe()
+  }
+  const wrap = (write: Write, trigger: Trigger) =>
+    sparing(spared, mode === "real" || mode === "dry" ? write : noting(seen, mode, write, trigger))
+  const editing = edit({ ...request, ...(mode === "repeat" && { repeating: repeating(seen) }) })
+  const outcome = yield* Effect.result(Effect.provideService(editing, TriggerWrites, wrap))
+  const written = Array.from(seen.notes.values(), ({ after, before, stamps, sums, ...note }) => ({
+    ...note,
+    fields: changedFields(before ?? {}, after ?? {}).filter(
+      (it) => sums.has(it) || !stamps.has(it)
+    ),
+    named: [...sums.keys()].filter((field) => sums.get(field) !== 0),
+    stamps: [...stamps],
+    isDeleted: after === undefined
+  }))
+  return { outcome, written, repeated: seen.repeated }
+})
 
 /** A document before the first write of a trigger, and after the last. */
 interface Note extends Place, Partial<Record<"before" | "after", Fields | undefined>> {
   /** By field: the sum of its increments, or NaN after any other write. */
   readonly sums: Map<string, number>
+  readonly stamps: Set<string>
+  readonly isMatch: boolean
 }
 
-/** By collection and id. */
-type Notes = Map<string, Note>
+/** What the triggers of one request have written. */
+interface Seen {
+  /** By collection and id. */
+  readonly notes: Map<string, Note>
+  /** The last trigger, by collection and field. That of `_id` has added or deleted a document. */
+  readonly writers: Map<string, string>
+  readonly changes: Set<unknown>
+  repeated: Array<Place & { readonly trigger: string }>
+  readonly matches: (document: Document) => boolean
+  readonly clock: Clock.Clock
+  readonly startMs: number
+}
+
+/** Makes a load, takes it back as the change since the backup has, and makes it again. Both must end alike (BK39). */
+const repeating = (seen: Seen): NonNullable<How["repeating"]> =>
+  Effect.fnUntraced(function* (definition, writing) {
+    const tx = yield* CurrentTransaction
+    yield* writing
+    const first = tx.changes.slice() as Array<Change>
+    // A real delete would also cascade to the documents of earlier batches, which the load does not add again.
+    const own = new Map<Change, Any>()
+    const added = new Set<string>()
+    for (const change of first) {
+      const { after, before, collection, id } = change
+      const isOfLoad = collection === definition.collection && !seen.changes.has(change)
+      const edge = tx.host.references
+        .from(collection)
+        .find(
+          ({ onDelete, path, to }) =>
+            onDelete === "cascade" &&
+            !before &&
+            seen.changes.has(change) &&
+            idsAt(after!.document, path).some((it) => added.has(`${to.collection}/${it}`))
+        )
+      if (!isOfLoad && !edge) continue
+      own.set(change, edge?.from ?? definition)
+      if (!before) added.add(`${collection}/${id}`)
+    }
+    for (const [{ before, collection, id }, source] of [...own].toReversed()) {
+      const undo: DbOperation = before
+        ? { _tag: "UpdateDocument", collection, id, replace: before.document, upsert: true }
+        : { _tag: "DeleteDocuments", collection, filter: { _id: id } }
+      yield* Effect.catch(tx.storeUnchecked(source, undo), tx.abort)
+    }
+    yield* tx.triggerQueue.after(Effect.void)
+    const result = yield* writing
+    seen.repeated = differencesIn(tx.changes.slice(first.length) as Array<Change>).flatMap(
+      ({ field, ...place }) => {
+        const trigger = seen.writers.get(`${place.collection}/${field}`)
+        return trigger === undefined ? [] : { ...place, trigger }
+      }
+    )
+    return result
+  })
+
+/** The net effect of `changes`. A new id differs each time, so only the number of documents counts for those. */
+const differencesIn = (changes: ReadonlyArray<Change>): Array<Place & { field: string }> =>
+  Object.entries(Arr.groupBy(changes, (it) => it.collection)).flatMap(([collection, all]) => {
+    let growth = 0
+    const updates = Object.entries(Arr.groupBy(all, ({ id }) => `/${id}`)).flatMap(([, steps]) => {
+      const [{ before, id }, { after }] = [steps[0], steps.at(-1)!]
+      growth += Number(!!after) - Number(!!before)
+      const fields = before && after ? changedFields(before.document, after.document) : []
+      return fields.map((field) => ({ collection, id, field }))
+    })
+    return growth === 0 ? updates : [...updates, { collection, field: "_id" }]
+  })
+
+export const checkAtomic = (edit: EditByFilter) =>
+  Effect.flatMap(CurrentTransaction, ({ changes, host }) => {
+    const { collection } = edit
+    if (!("isAtomic" in edit && edit.isAtomic && host.triggers.isReachedFrom(collection)))
+      return Effect.void
+    if (!changes.some((each) => each.collection === Cascades.collection)) return Effect.void
+    const issue = `documents to be deleted refer to each other in a circle that is too large for one transaction; first run "distri db delete ${collection} ${(changes[0] as Change).id}", and let its cascade and its triggers end`
+    return Effect.fail(new InvalidCommand({ path: "", issue }))
+  })
 
 /** Triggers read no more of a stored document. */
 const asStored = (document: Fields | undefined) => document && { document, bytes: 0 }
@@ -136,9 +250,12 @@ const restoreSchedules = Effect.fnUntraced(function* ({
   return { changed: changed.length, paused }
 })
 
-/** The handler of a trigger has `DbRead`. */
+/** The handler of a trigger has these services. */
 const asWrite = (
-  write: (definition: Any, operation: DbOperation) => Effect.Effect<Returned, DbError, DbRead>
+  write: (
+    definition: Any,
+    operation: DbOperation
+  ) => Effect.Effect<Returned, DbError, DbRead | Transaction>
 ) => write as Write
 
 /** The stored documents that a write would change, the ids that it names, and whether it would add a document. */
@@ -187,42 +304,73 @@ const sparing = (spared: ReadonlyArray<Place>, write: Write): Write =>
     })
   )
 
-/** The top-level fields that a write names, each with its increment or NaN. */
-const namedBy = (operation: DbOperation, stored: Fields = {}): Array<[string, number]> => {
-  if (operation._tag === "Batch" || operation._tag === "AddDocument") return [["_id", NaN]]
+/** The top-level fields that a write names, each with its operator and operand. */
+const namedBy = (operation: DbOperation, stored: Fields = {}): Array<[string, string, unknown]> => {
+  if (operation._tag === "Batch" || operation._tag === "AddDocument") return [["_id", "add", null]]
   if ("replace" in operation)
     return changedFields(
       Struct.omit(stored, ["_id"]),
       Struct.omit(operation.replace!, ["_id"])
-    ).map((it) => [it, NaN])
+    ).map((it) => [it, "set", operation.replace![it]])
   return operatorNames.flatMap((name) => {
     const operands = name === "setOnInsert" ? {} : (Object(operation)[name] ?? {})
-    return Object.entries<any>(operands).map(([path, operand]): [string, number] => [
+    return Object.entries<any>(operands).map(([path, operand]): [string, string, unknown] => [
       fieldOf(name === "unset" ? operand : path),
-      name === "inc" && path === fieldOf(path) ? operand : NaN
+      name === "inc" && path !== fieldOf(path) ? "other" : name,
+      operand
     ])
   })
 }
 
+/** In ms since 1970, if it is a time in one of the usual encodings. */
+const timeOf = (value: unknown) => {
+  if (typeof value === "string") return value.endsWith("Z") ? Date.parse(value) : NaN
+  return typeof value === "number" || isDate(value as Value) ? Number(value) : NaN
+}
+
 /** A replay skips each write, which would often collide with its own earlier result. */
-const noting = (notes: Notes, mode: "probe" | "replay", write: Write): Write =>
+const noting = (seen: Seen, mode: Mode, write: Write, trigger: Trigger): Write =>
   asWrite(
     Effect.fnUntraced(function* (definition, operation) {
-      const { collection } = definition
+      const [{ collection }, { notes, writers }] = [definition, seen]
       if (isSystemCollection(collection)) return yield* write(definition, operation)
+      const tx = yield* CurrentTransaction
       const { adds, found, ids } = yield* targetsOf(definition, operation)
       const stored = new Map(found.map(({ document }) => [document._id, document]))
+      const start = tx.changes.length
       const result = yield* Effect.result(
-        mode === "probe"
-          ? write(definition, operation)
-          : Effect.succeed(skipped({ adds, found, ids }))
+        mode === "replay"
+          ? Effect.succeed(skipped({ adds, found, ids }))
+          : write(definition, operation)
       )
-      if (adds) notes.set(collection, { collection, sums: new Map() })
+      for (const change of tx.changes.slice(start)) {
+        seen.changes.add(change)
+        if (change.kind !== "updated") writers.set(`${change.collection}/_id`, nameOf(trigger))
+      }
+      const blank = () => ({
+        collection,
+        sums: new Map(),
+        stamps: new Set<string>(),
+        isMatch: false
+      })
+      if (adds) {
+        const all = operation._tag === "Batch" ? operation.operations : [operation]
+        const isMatch = all.some((it) => !("document" in it) || seen.matches(it.document as never))
+        notes.set(collection, { ...blank(), isMatch: isMatch || !!notes.get(collection)?.isMatch })
+      }
+      const times = [seen.startMs, tx.draft.nowMs, seen.clock.currentTimeMillisUnsafe()]
+      const isNow = (ms: number) => ms >= Math.min(...times) && ms <= Math.max(...times)
       for (const id of ids) {
         const [key, before] = [`${collection}/${id}`, stored.get(id)]
-        const note: Note = notes.get(key) ?? { collection, id, before, sums: new Map() }
-        for (const [field, step] of namedBy(operation, before))
-          note.sums.set(field, (note.sums.get(field) ?? 0) + step)
+        const note: Note = notes.get(key) ?? { ...blank(), id, before }
+        for (const [field, operator, operand] of namedBy(operation, before)) {
+          if (operator === "currentDate" || isNow(timeOf(operand))) note.stamps.add(field)
+          else {
+            const step = operator === "inc" ? Number(operand) : NaN
+            note.sums.set(field, (note.sums.get(field) ?? 0) + step)
+            writers.set(`${collection}/${field}`, nameOf(trigger))
+          }
+        }
         const isDelete = mode === "replay" && operation._tag.startsWith("Delete")
         const after = isDelete ? undefined : yield* (yield* DbRead).get(definition, id)
         notes.set(key, { ...note, after: after?.document })

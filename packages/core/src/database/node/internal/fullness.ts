@@ -7,7 +7,7 @@ import * as Tree from "@distri/store/tree/Tree"
 import * as Effect from "effect/Effect"
 import { monotonicMs } from "../../../monotonicMs.ts"
 import { CurrentStart } from "../../../StartProgress.ts"
-import { amountsOf, type Capacity, type Limit, limitNames } from "../pure/Capacity.ts"
+import { type Amounts, amountsOf, type Capacity, type Limit, limitNames } from "../pure/Capacity.ts"
 import * as Forecast from "../pure/Forecast.ts"
 import { type Limits, measure, type Usage, usageOf } from "./limits.ts"
 import { boundsCollection, declarationsCollection } from "./systemCollections.ts"
@@ -16,6 +16,8 @@ import { makeWarn } from "./warnings.ts"
 export interface Fullness extends Usage {
   /** The limit that `utilization` refers to. */
   readonly limit: Limit
+  /** What documents may still take of each limit. */
+  readonly room: Amounts
   /** The largest first, by what that limit counts. `bytes` includes `indexBytes`. */
   readonly largest: ReadonlyArray<{
     readonly name: string
@@ -59,7 +61,12 @@ const fullnessOf = (
     isOfKeys
   )
   const resultBytes = Footprint.ofResults(state)
-  return { ...usage, limit, largest, resultBytes, cure, ...(forecast && { forecast }) }
+  const room = {
+    maxBytes: max.maxBytes - used.maxBytes,
+    maxDocuments: max.maxDocuments - used.maxDocuments,
+    memory: isExternal ? Infinity : max.memory - used.memory
+  }
+  return { ...usage, limit, room, largest, resultBytes, cure, ...(forecast && { forecast }) }
 }
 
 const cureOf = (limit: Limit, { setBy }: Capacity, isExternal: boolean, isOfKeys: boolean) => {

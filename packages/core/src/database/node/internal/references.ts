@@ -28,8 +28,8 @@ const none: ReadonlyArray<Edge> = []
 
 export class References {
   readonly edges: ReadonlyArray<Edge>
-  /** The names of the node's collections. */
-  readonly listed: ReadonlySet<string>
+  /** The node's collections, by name. */
+  readonly listed: ReadonlyMap<string, Any>
   readonly #bounded: ReadonlySet<string>
   readonly #from: ReadonlyMap<string, ReadonlyArray<Edge>>
   readonly #to: ReadonlyMap<string, ReadonlyArray<Edge>>
@@ -46,7 +46,7 @@ export class References {
         )
         .map((each) => edgeOf(from, each, collections))
     )
-    this.listed = new Set(collections.map((each) => each?.collection))
+    this.listed = new Map(collections.map((each) => [each?.collection, each]))
     this.#bounded = new Set(
       collections.flatMap((each) => (each?.declaredBound ? each.collection : []))
     )

@@ -34,6 +34,9 @@ import * as Pacer from "../../caller/internal/pacer.ts"
 import * as Propose from "./propose.ts"
 import { fingerprintOf } from "../../protocol/internal/requestHash.ts"
 import { refuse, reject } from "../../protocol/internal/refusals.ts"
+import { declaredKeyPrefix } from "../../protocol/internal/swapKey.ts"
+import { storedDefinition } from "../../collection/internal/createCollection.ts"
+import { CurrentReferences } from "./references.ts"
 import type { Replica } from "./replica.ts"
 import type { Caller } from "./retryPolicy.ts"
 import { systemWriteError } from "./systemCollections.ts"
@@ -67,6 +70,7 @@ export const make = Effect.fnUntraced(function* (
   maxScanned?: number
 ): Effect.fn.Return<Writes, never, ReplicatedLog | SecureRandom.SecureRandom | Scope.Scope> {
   const random = yield* SecureRandom.SecureRandom
+  const { listed } = yield* CurrentReferences
 
   const pacer = yield* Pacer.make
   const { propose, ...ofChecks } = yield* Checks.make(replica, limits, pacer, maxScanned)
@@ -108,6 +112,10 @@ export const make = Effect.fnUntraced(function* (
       const refused = caller === "remote" ? systemWriteError(operation) : undefined
       if (refused !== undefined) return refuse(refused)
       if (key === undefined) return writeWithoutKey(operation, timeout)
+      if (operation._tag === "CreateCollection" && key.startsWith(declaredKeyPrefix)) {
+        const declared = listed.get(operation.collection)
+        if (declared) operation = { _tag: "CreateCollection", ...storedDefinition(declared) }
+      }
       // A key of the form `session/ID/SEQ` retries a write of a session.
       const ticket = WriteSession.ticketOf(key)
       if (ticket === undefined) return write(operation, key, timeout, caller)
