@@ -4,7 +4,7 @@ import { Effect, Layer, Stream } from "effect"
 import { HttpRouter, HttpServerRequest, HttpServerResponse } from "effect/http"
 import type { Readable } from "node:stream"
 import { buffer } from "node:stream/consumers"
-import { start, testBoth } from "./support.ts"
+import { start, test, testBoth } from "./support.ts"
 
 type Reader = (request: HttpServerRequest.HttpServerRequest) => Effect.Effect<unknown, unknown, any>
 
@@ -63,3 +63,15 @@ testBoth(
     assert.strictEqual(ending._tag, "Failure")
   }
 )
+
+test("[GW84] a connection serves its next request after a chunked body that was not read", function* () {
+  const refusal = HttpRouter.add("POST", "/refuse", HttpServerResponse.empty({ status: 401 }))
+  const { raw } = yield* start({ routes: refusal })
+  const request = "POST /refuse HTTP/1.1\r\nhost: localhost\r\n"
+  const socket = yield* raw(`${request}transfer-encoding: chunked\r\n\r\n`)
+  const pieces = socket[Symbol.asyncIterator]()
+  const status = Effect.promise(async () => String((await pieces.next()).value).slice(9, 12))
+  assert.strictEqual(yield* status, "401")
+  socket.write(`80000\r\n${"x".repeat(0x80000)}\r\n0\r\n\r\n${request}content-length: 0\r\n\r\n`)
+  assert.strictEqual(yield* status, "401")
+})

@@ -32,8 +32,14 @@ export const limitNodeBody = ({ request, response }: NodeExchange, bytesMax: num
   excesses.set(request, excess)
   const push = request.push.bind(request)
   let bytes = request.readableLength
+  // Effect would close the connection over a long unread rest, although the response has invited the next request.
+  let isUnread = false
+  response.once("prefinish", () => {
+    isUnread = request.listenerCount("data") + request.listenerCount("readable") === 0
+  })
   request.push = (chunk: Buffer | null) => {
-    if ((bytes += chunk?.length ?? 0) <= bytesMax) return push(chunk)
+    if ((bytes += chunk?.length ?? 0) <= bytesMax)
+      return (isUnread && chunk !== null) || push(chunk)
     // An interrupted reader destroys its stream, which would close the socket before the response.
     Object.assign(request, { push: () => true, destroy: () => request })
     if (response.headersSent && !response.writableEnded) response.destroy()
