@@ -18,7 +18,7 @@ import {
 } from "../storage/collections.ts"
 import { dateOf, hashOf } from "../storage/envelopes.ts"
 import type { Commit } from "../storage/groupCommit.ts"
-import { noRoom } from "./fullDatabase.ts"
+import { mustWait, noRoom } from "./fullDatabase.ts"
 import type { Offer, OperationsOfOffer } from "./offers.ts"
 import * as Occurrence from "./pure/Occurrence.ts"
 import { elementOf, lastJobOf, offerOf } from "./schedules.ts"
@@ -64,9 +64,21 @@ const isOutdated = (job: Job, schedule: Schedule) =>
   job.claim === undefined &&
   !Equal.equals(itemOf(job).element, elementOf(schedule))
 
-const planOf = (schedule: Schedule, previous: Job | undefined, nowMs: number): Plan => {
+/** The job would start only once there is room, and a later occurrence may be what frees it (WF128). */
+const blocksFreeing = (database: Database["Service"], job: Job, { catchUp }: Schedule) =>
+  mustWait(database, job) && catchUp === "once" && (job.claim ?? job.receipts) === undefined
+
+const planOf = (
+  { database }: Parts,
+  schedule: Schedule,
+  previous: Job | undefined,
+  nowMs: number
+): Plan => {
   const open = previous?.state === "pending" ? previous : undefined
-  const outdated = open && isOutdated(open, schedule) ? open : undefined
+  const outdated =
+    open && (isOutdated(open, schedule) || blocksFreeing(database, open, schedule))
+      ? open
+      : undefined
   const input = {
     ...schedule,
     dueMs: schedule.at.getTime(),
@@ -96,7 +108,9 @@ export const fire = Effect.fnUntraced(function* (
     schedule.overlap === "skip" ? lastJobOf(schedule) : undefined
   )
   const previous = yield* readJobs(parts.database, lastJobs)
-  const plans = due.map((schedule, at) => planOf(schedule, previous.get(lastJobs[at]), nowMs))
+  const plans = due.map((schedule, at) =>
+    planOf(parts, schedule, previous.get(lastJobs[at]), nowMs)
+  )
   // A schedule that was deleted and created again may have added this job before.
   const jobIds = plans.map(({ offer }) => offer && hashOf(offer.name, offer.id))
   const existing = yield* readJobs(parts.database, jobIds)
