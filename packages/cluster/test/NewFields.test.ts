@@ -6,7 +6,7 @@ import { ClusterSchema, Entity } from "effect/cluster"
 import { Rpc } from "effect/rpc"
 import { Activity, DurableDeferred, Workflow } from "effect/workflow"
 import { simulated } from "../../harness/simulated.ts"
-import { Queue, transact } from "../src/index.ts"
+import { checkpoint, Queue, read, transact } from "../src/index.ts"
 import { eventually } from "./cloud.ts"
 import { describeRun, failureOf, Flow, makeCloud, nap, summary } from "./runners.ts"
 
@@ -137,9 +137,12 @@ simulated("[WF135] a release neither groups nor returns a payload with an unknow
     )
     yield* deploy(Layer.empty)
     yield* run(Queue.make("invoices", NewInvoice).offer(invoice, { delay: "1 day" }))
-    yield* run(Next.schedule("daily", invoice, { every: "1 day" }))
+    const schedule = Effect.orDie(Next.schedule("daily", invoice, { every: "1 day" }))
+    const Setup = Queue.make("setup", Schema.Void)
+    yield* run(Setup.offer(undefined))
+    yield* deploy(Setup.consume(() => Effect.asVoid(checkpoint(schedule))))
     yield* Effect.andThen(deploy(Old.consume(() => Effect.void)), Effect.sleep("2 seconds"))
-    const { group, value } = Option.getOrThrow(yield* run(Old.getSchedule("daily")))
+    const { group, value } = Option.getOrThrow(yield* run(read(Old.getSchedule("daily"))))
     assert.deepEqual([group, value, yield* run(groups)], ["40 off", undefined, [undefined]])
     yield* Effect.andThen(deploy(Next.consume(() => Effect.void)), Effect.sleep("2 seconds"))
     assert.deepEqual(yield* run(groups), ["40 off"])

@@ -4,7 +4,7 @@
  * The storage and the transport keep the marks of that JSON.
  */
 import { exactJson } from "@distri/core/rpc/codec/exactJson"
-import { strictJson } from "@distri/core/rpc/codec/strictJson"
+import { strictPayload } from "@distri/core/rpc/codec/strictJson"
 import type * as Entity from "effect/cluster/Entity"
 import { memoize } from "effect/Function"
 import type * as Rpc from "effect/rpc/Rpc"
@@ -17,7 +17,7 @@ const copy = <A extends object>(definition: A, changes: object): A =>
 const ofRpc = (rpc: Rpc.AnyWithProps): Rpc.AnyWithProps => {
   const { errorSchema, payloadSchema, successSchema: success } = rpc
   return Object.assign(Object.create(rpc), {
-    payloadSchema: Object.create(strictJson(payloadSchema), {
+    payloadSchema: Object.create(strictPayload(payloadSchema), {
       make: { value: payloadSchema.make.bind(payloadSchema) }
     }),
     successSchema: RpcSchema.isStreamSchema(success)

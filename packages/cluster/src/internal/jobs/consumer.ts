@@ -18,6 +18,8 @@ export interface Consumer {
   readonly policy?: Policy
   /** The group of a job that was offered without one. */
   readonly groupOfJob?: (job: Job) => Effect.Effect<string | undefined>
+  /** Fails if this release cannot give the job to `onFailed`. */
+  readonly decode?: ((job: Job) => Effect.Effect<unknown, Error>) | undefined
   /** Commits `ending`, which marks the job as failed, with the program's writes. Fails if the program does. */
   readonly onFailed?:
     | ((

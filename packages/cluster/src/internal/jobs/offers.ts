@@ -3,7 +3,7 @@ import { Database } from "@distri/core/database/node/Database"
 import { guardWrite } from "@distri/core/database/node/guardWrite"
 import type { WriteError } from "@distri/core/database/protocol/DatabaseError"
 import { DbWrite } from "@distri/core/functions/DbWrite"
-import { exactJson } from "@distri/core/rpc/codec/exactJson"
+import { strictPayload } from "@distri/core/rpc/codec/strictJson"
 import { redirect } from "@distri/core/rpc/RequestContext"
 import type { SingleOperation, UpdateDocument } from "@distri/store/command/Command"
 import { Sharding } from "effect/cluster/Sharding"
@@ -72,7 +72,7 @@ export const offerAnywhere = Effect.fnUntraced(function* (
 ) {
   const context = yield* Effect.context<never>()
   const write = Context.getOrUndefined(context, DbWrite)
-  const element = yield* Schema.encodeEffect(exactJson(schema))(value)
+  const element = yield* Schema.encodeEffect(strictPayload(schema))(value)
   const laneFields = laneFor(name, policy, value, priority)
   if (write === undefined && givenId === undefined) yield* refuseInBody(name)
   if (write === undefined && ifExists === "replace") yield* needsMutation("replace", name)

@@ -51,9 +51,27 @@ const whyUnreadable = (cause: Cause.Cause<unknown>) => {
   const error = Cause.squash(cause)
   if (error instanceof ResultUnreadable) return error.message
   return PersistedQueue.isDeadLetterCause(cause)
-    ? `it does not fit the schema of this release: ${messageOf((error as { cause: typeof cause }).cause)}`
+    ? misfitOf((error as { cause: typeof cause }).cause)
     : undefined
 }
+
+const misfitOf = (cause: Cause.Cause<unknown>) =>
+  `it does not fit the schema of this release: ${messageOf(cause)}`
+
+const waiting = ({ waits = 0 }: Job, cause: string) => ({
+  set: { cause },
+  inc: { attempts: -1, waits: 1 },
+  ...dueIn(Math.min(1000 * 2 ** waits, waitMaxMs))
+})
+
+const waitingForReader = Effect.fnUntraced(function* (job: Job, { name }: TakeOptions, why: string) {
+  const cause = shorten(why)
+  if (job.cause !== cause)
+    yield* Effect.logWarning(
+      `the job ${JSON.stringify(itemOf(job).id)} of the queue ${name} waits for a worker that can read it: ${cause}`
+    )
+  return waiting(job, cause)
+})
 
 /** A job that was taken does not reach its handler if it cannot be decoded, or if the database is still full. */
 const hasStarted = ({ isTaken }: Held, exit: Exit.Exit<unknown, unknown>) =>
@@ -70,7 +88,7 @@ const outcomeUpdate = Effect.fnUntraced(function* (
   { decoded, job }: Held,
   options: TakeOptions
 ): Effect.fn.Return<Operators | undefined> {
-  const { attempts, waits = 0 } = job
+  const { attempts } = job
   const { id } = itemOf(job)
   // A completed job drops its payload. The document stays, to deduplicate later offers of its id.
   if (exit._tag === "Success")
@@ -91,21 +109,10 @@ const outcomeUpdate = Effect.fnUntraced(function* (
       ...dueIn(0)
     }
   if (Cause.hasInterruptsOnly(exit.cause)) return notAttempted
-  const waiting = (cause: string) => ({
-    set: { cause },
-    inc: { attempts: -1, waits: 1 },
-    ...dueIn(Math.min(1000 * 2 ** waits, waitMaxMs))
-  })
-  if (Cause.squash(exit.cause) instanceof StillFull) return waiting(noRoom)
+  if (Cause.squash(exit.cause) instanceof StillFull) return waiting(job, noRoom)
   const unreadable = whyUnreadable(exit.cause)
-  if (unreadable !== undefined) {
-    const cause = shorten(maskFor(decoded.value)(unreadable))
-    if (job.cause !== cause)
-      yield* Effect.logWarning(
-        `the job ${JSON.stringify(id)} of the queue ${options.name} waits for a worker that can read it: ${cause}`
-      )
-    return waiting(cause)
-  }
+  if (unreadable !== undefined)
+    return yield* waitingForReader(job, options, maskFor(decoded.value)(unreadable))
   const retry = retryOf(exit.cause)
   if (attempts >= options.maxAttempts || retry === "never") return undefined
   const delay = retry ?? (yield* options.retryDelay(attempts))
@@ -284,7 +291,14 @@ export const make = Effect.fnUntraced(function* (
     // It is withdrawn, or another worker's. No outcome would be stored, so none is logged.
     if (held.lost.isOpen()) return
     if (job.isWithdrawn === true || (failure && held.withdrawn.isOpen())) return yield* remove(job)
-    if (refusalOf(job, options) !== undefined) return yield* fail(held, options)
+    if (refusalOf(job, options) !== undefined) {
+      const decoded = yield* Effect.exit(options.decode?.(job) ?? Effect.void)
+      if (decoded._tag === "Success" || !Cause.hasFails(decoded.cause)) return yield* fail(held, options)
+      // It keeps its crashes, so that a node which can read it gives it up (WF135).
+      const { inc, ...wait } = yield* waitingForReader(job, options, misfitOf(decoded.cause))
+      const changes = { ...wait, inc: { ...inc, deliveries: -1 }, unset: ["claim", "worker"] }
+      return yield* Effect.ignore(update(job, changes))
+    }
     const outcome = yield* outcomeUpdate(database, exit, held, options)
     if (outcome === undefined) return yield* fail(held, options, failure)
     const next = !failure && job.key !== undefined ? [passOn(job.key)] : []

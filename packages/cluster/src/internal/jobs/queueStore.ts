@@ -1,7 +1,7 @@
 /** Assembles Effect's `PersistedQueueStore`: `offer` is in `offers.ts`, and `take` in `dispatcher.ts`. */
 import { Database } from "@distri/core/database/node/Database"
 import { guardWrite } from "@distri/core/database/node/guardWrite"
-import { strictJson } from "@distri/core/rpc/codec/strictJson"
+import { strictPayload } from "@distri/core/rpc/codec/strictJson"
 import * as JsonMarks from "@distri/core/rpc/codec/jsonMarks"
 import * as Clock from "effect/Clock"
 import { SecureRandom } from "effect/crypto/SecureRandom"
@@ -113,7 +113,7 @@ export const layer = (store: Store, schemas: Map<string, Schema.Top>) =>
         Effect.map((factory) => ({
           make: (options) => {
             schemas.set(options.name, Schema.make(options.schema.ast))
-            const schema = strictJson(options.schema) as unknown as typeof options.schema
+            const schema = strictPayload(options.schema) as unknown as typeof options.schema
             return Effect.map(factory.make({ ...options, schema }), (queue) => ({
               ...withCurrentJob(queue),
               offer: (value, given) =>

@@ -1,7 +1,7 @@
 /** Changes and reads the schedules of a queue, in a mutation or a query (WF110). `occurrences.ts` adds their jobs. */
 import { DbRead } from "@distri/core/functions/DbRead"
 import { DbWrite } from "@distri/core/functions/DbWrite"
-import { exactJson } from "@distri/core/rpc/codec/exactJson"
+import { strictPayload } from "@distri/core/rpc/codec/strictJson"
 import * as JsonMarks from "@distri/core/rpc/codec/jsonMarks"
 import type { SingleOperation } from "@distri/store/command/Command"
 import * as Clock from "effect/Clock"
@@ -168,7 +168,7 @@ export const upsert = Effect.fnUntraced(function* (
     return yield* refuse(
       `the owner of a schedule of the queue ${name} is not in ${owner.collection.collection}, or the caller may not read it; add the document first`
     )
-  const element = yield* Schema.encodeEffect(exactJson(schema))(value).pipe(
+  const element = yield* Schema.encodeEffect(strictPayload(schema))(value).pipe(
     Effect.mapError(
       ({ message }) => new TypeError(`this is no job of the queue ${name}: ${message}`)
     ),
@@ -247,7 +247,7 @@ export const describe = ({
 })
 
 const infoOf = ({ schema }: Definition, stored: Schedule): Effect.Effect<ScheduleInfo<unknown>> =>
-  Schema.decodeUnknownEffect(exactJson(schema))(elementOf(stored)).pipe(
+  Schema.decodeUnknownEffect(strictPayload(schema))(elementOf(stored)).pipe(
     Effect.catch(() => Effect.undefined),
     Effect.map((value) => ({ ...describe(stored), value }))
   )

@@ -1,7 +1,7 @@
 /** Lists, pauses, resumes and deletes schedules for an operator (WF114). */
 import type { ListSchedules, SteerSchedule } from "@distri/core/cloud/workflows/WorkflowServices"
 import { Database } from "@distri/core/database/node/Database"
-import { strictJson } from "@distri/core/rpc/codec/strictJson"
+import { strictPayload } from "@distri/core/rpc/codec/strictJson"
 import { Masker } from "@distri/core/cloud/internal/failures/Masker"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
@@ -28,7 +28,7 @@ const show = Effect.fnUntraced(function* (stored: Schedule, schema: Schema.Top |
   const decoded =
     schema &&
     (yield* Effect.exit(
-      Schema.decodeUnknownEffect(strictJson(schema as Schema.Codec<unknown>))(element)
+      Schema.decodeUnknownEffect(strictPayload(schema as Schema.Codec<unknown>))(element)
     ))
   return {
     queue: stored.name,

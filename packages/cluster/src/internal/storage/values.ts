@@ -1,7 +1,7 @@
 /** The JSON of payloads, results and signals. It carries a value as a call does (FN30), and is a stored format. */
 import { exactJson } from "@distri/core/rpc/codec/exactJson"
 import * as JsonMarks from "@distri/core/rpc/codec/jsonMarks"
-import { strictJson } from "@distri/core/rpc/codec/strictJson"
+import { strictJson, strictPayload } from "@distri/core/rpc/codec/strictJson"
 import { secretsIn } from "@distri/core/cloud/internal/failures/Masker"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
@@ -37,7 +37,7 @@ export const codecsOf = memoize((workflow: Workflow.Any) => {
   return {
     payload: codecOf<object>(exactJson(payload)),
     /** For the run itself, which must not lose a field. */
-    strictPayload: codecOf<object>(strictJson(payload)),
+    strictPayload: codecOf<object>(strictPayload(payload)),
     result: codecOf<Workflow.Result<unknown, unknown>>(
       exactJson(Workflow.Result({ success, error }))
     )

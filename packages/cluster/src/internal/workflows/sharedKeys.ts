@@ -7,7 +7,7 @@ import type * as Store from "./store.ts"
 import { codecsOf } from "../storage/values.ts"
 
 export const textOfPayload = Effect.fnUntraced(function* (workflow: Workflow.Any, payload: object) {
-  const json = yield* codecsOf(workflow).payload.encode(payload)
+  const json = yield* codecsOf(workflow).strictPayload.encode(payload)
   return yield* toJson(`the request Workflow/${workflow._tag}.run`, json)
 })
 

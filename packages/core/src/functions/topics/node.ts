@@ -9,6 +9,7 @@ import * as Tree from "@distri/store/tree/Tree"
 import { Halt } from "../../Halt.ts"
 import type { ReplicatedLog } from "../../log/ReplicatedLog.ts"
 import { CurrentPlace, withoutActor } from "../../rpc/Actor.ts"
+import { emptyPayloadIssue } from "../../rpc/codec/strictJson.ts"
 import { jsonText } from "../../rpc/codec/jsonText.ts"
 import * as Tracing from "../../rpc/Tracing.ts"
 import * as Limits from "../internal/limits.ts"
@@ -56,7 +57,8 @@ const make = Effect.fnUntraced(function* (node: string, offered: Services) {
     consume,
     publish: (write, topic, schema, event) => {
       schemas.set(topic, schema)
-      const json = jsonText(schema).encodeWithin(event, Limits.documentBytes.max)
+      const issue = emptyPayloadIssue(schema.ast, event)
+      const json = issue ? Result.fail(issue) : jsonText(schema).encodeWithin(event, Limits.documentBytes.max)
       if (Result.isFailure(json) && typeof json.failure === "number")
         return Effect.die(Limits.errorOf(`the topic ${topic}`, Limits.documentBytes))
       return Result.isSuccess(json)

@@ -22,7 +22,7 @@ import * as Work from "@distri/store/Work"
 import type { Slot } from "../../database/node/internal/speculation.ts"
 import type { WriteError } from "../../database/protocol/DatabaseError.ts"
 import { jsonText } from "../../rpc/codec/jsonText.ts"
-import { unknownFieldIssue } from "../../rpc/codec/strictJson.ts"
+import { emptyPayloadIssue, unknownFieldIssue } from "../../rpc/codec/strictJson.ts"
 import { background, Task } from "../../rpc/internal/task.ts"
 import * as Verdict from "../../Verdict.ts"
 import { isFault } from "../internal/isFault.ts"
@@ -211,7 +211,8 @@ const handle = (
       .decodeStored(event.json)
       .pipe(
         Result.flatMap((decoded) => {
-          const issue = unknownFieldIssue(schema.ast, JSON.parse(event.json), decoded)
+          const json: unknown = JSON.parse(event.json)
+          const issue = emptyPayloadIssue(schema.ast, json) ?? unknownFieldIssue(schema.ast, json, decoded)
           return issue ? Result.fail(issue) : Result.succeed(decoded)
         })
       )

@@ -6,7 +6,7 @@ import * as Effect from "effect/Effect"
 import { memoize } from "effect/Function"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
-import type { AST } from "effect/SchemaAST"
+import { type AST, toEncoded } from "effect/SchemaAST"
 import * as SchemaIssue from "effect/SchemaIssue"
 import * as SchemaParser from "effect/SchemaParser"
 import { exactJson, fromFunctions } from "./exactJson.ts"
@@ -26,15 +26,25 @@ export const unknownFieldIssue = (ast: AST, json: unknown, decoded: unknown) => 
   // A transformation may have renamed the field, and a later member of a union may have it.
   const decodeForm = formDecoderOf(ast)
   if (Option.isSome(decodeForm(given, { onExcessProperty: "error" }))) return undefined
-  const path = findDropped(
-    given,
-    Option.getOrElse(decodeForm(given), () => given)
-  )
-  return (
-    path &&
-    `the field "${nameOfField(path)}" is unknown. Finish the deploy that adds it, or, if you have removed it, declare it again as optional`
-  )
+  const kept = Option.getOrElse(decodeForm(given), () => given)
+  return issueAt(findDropped(given, kept))
 }
+
+const issueAt = (path: ReturnType<typeof findDropped>) =>
+  path &&
+  `the field "${nameOfField(path)}" is unknown. Finish the deploy that adds it, or, if you have removed it, declare it again as optional`
+
+const isEmptyStruct = memoize((ast: AST) => {
+  const form = toEncoded(ast)
+  return form._tag === "Objects" && form.propertySignatures.length + form.indexSignatures.length === 0
+})
+
+/** A struct without fields passes its input through, so it drops no field, although its handler knows none. */
+export const emptyPayloadIssue = (ast: AST, json: unknown) =>
+  isEmptyStruct(ast) ? issueAt(findDropped(withoutMarks(json), {})) : undefined
+
+const orIssue = (message: string | undefined, value: unknown) =>
+  message ? Effect.fail(new SchemaIssue.InvalidValue({ message })) : Effect.succeed(value)
 
 /** Like `exactJson`, but decoding fails at an unknown field. */
 export const strictJson = (schema: { readonly ast: AST }) => strictOfAst(schema.ast)
@@ -44,12 +54,20 @@ const strictOfAst = memoize((ast: AST) => {
   const decode = SchemaParser.decodeUnknownEffect(exact)
   return fromFunctions(
     (json) =>
-      Effect.flatMapEager(decode(json), (value) => {
-        const message = unknownFieldIssue(ast, json, value)
-        return message
-          ? Effect.fail(new SchemaIssue.InvalidValue({ message }))
-          : Effect.succeed(value)
-      }),
+      Effect.flatMapEager(decode(json), (value) => orIssue(unknownFieldIssue(ast, json, value), value)),
     SchemaParser.encodeUnknownEffect(exact)
+  )
+})
+
+/** Like `strictJson`, for the input of work. A struct without fields refuses any field, also from its sender. */
+export const strictPayload = ({ ast }: { readonly ast: AST }) =>
+  isEmptyStruct(ast) ? emptyOfAst(ast) : strictOfAst(ast)
+
+const emptyOfAst = memoize((ast: AST) => {
+  const exact = exactJson({ ast })
+  const check = (json: unknown) => orIssue(emptyPayloadIssue(ast, json), json)
+  return fromFunctions(
+    (json) => Effect.flatMapEager(check(json), SchemaParser.decodeUnknownEffect(exact)),
+    (value) => Effect.flatMapEager(SchemaParser.encodeUnknownEffect(exact)(value), check)
   )
 })
