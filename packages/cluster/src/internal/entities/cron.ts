@@ -12,7 +12,7 @@ import type { Found } from "@distri/core/database/protocol/Documents"
 import type { SingleOperation } from "@distri/store/command/Command"
 import * as Clock from "effect/Clock"
 import * as ClusterCron from "effect/cluster/ClusterCron"
-import type { Sharding } from "effect/cluster/Sharding"
+import { Sharding } from "effect/cluster/Sharding"
 import * as Context from "effect/Context"
 import * as Cron from "effect/Cron"
 import * as DateTime from "effect/DateTime"
@@ -178,6 +178,16 @@ const notingFailure = (message: Message, run: Effect.Effect<void>) =>
     return Effect.provideService(run, Supervisor, outer ? combine(outer, own) : own)
   })
 
+/** A retry must not schedule the time after its own again. That run may have been deleted, and all since would repeat. */
+const withoutNextRun = ({ entity: { type } }: Run, run: Effect.Effect<void>) =>
+  Effect.updateService(run, Sharding, (sharding): Sharding["Service"] => ({
+    ...sharding,
+    makeClient: (entity) =>
+      entity.type === type
+        ? Effect.succeed(() => ({ run: () => Effect.void }) as never)
+        : sharding.makeClient(entity)
+  }))
+
 /** Gives each run of a cron job to `run`, in place of Effect's handler. */
 const guardOf =
   (run: (each: Run) => Effect.Effect<unknown, never, Sharding>): Guard =>
@@ -204,8 +214,6 @@ const makePerform = Effect.fnUntraced(function* (ownership: Ownership, failures:
   const writerOf = yield* makeWriter(ownership)
   return Effect.fnUntraced(function* (each: Run, stored: Found<Request> | undefined) {
     const { call, id, schedule } = each
-    // Otherwise all runs are messages to one entity, where a failed one would hold up the others.
-    const mayStay = !schedule.calculateNextRunFromPrevious
     const message = (yield* CurrentMessage)!
     message.isRetry = stored?.document.retries !== undefined
     if (runsLatest(each) && stored !== undefined && !stored.document.hasBegun) {
@@ -215,10 +223,11 @@ const makePerform = Effect.fnUntraced(function* (ownership: Ownership, failures:
     }
     const current: { write?: Write | undefined } = { write: writerOf(message) }
     const isSkipped = isTooOld(each, yield* Clock.currentTimeMillis)
-    if (isSkipped && mayStay && message.isRetry)
+    if (isSkipped && message.isRetry)
       message.failure = "it cannot be retried, because it is older than skipIfOlderThan"
-    const running = mayStay && !isSkipped ? notingFailure(message, call("run")) : call("run")
-    yield* running.pipe(
+    const running = isSkipped ? call("run") : notingFailure(message, call("run"))
+    const hasNext = schedule.calculateNextRunFromPrevious && stored?.document.hasFailed === true
+    yield* (hasNext ? withoutNextRun(each, running) : running).pipe(
       Effect.provideService(CurrentRun, current),
       Effect.ensuring(Effect.sync(() => (current.write = undefined)))
     )

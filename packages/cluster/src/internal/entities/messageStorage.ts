@@ -249,7 +249,7 @@ const makeSaveReply = Effect.fnUntraced(function* ({ cronFailures, ownership, re
     // A failed cron run gets no reply. It stays pending, so that an operator can retry it with its receipts (WF117).
     if (cause !== undefined) {
       const held = { state: "set-aside", cause, isFailed: true }
-      const hold = updateOf(request, { set: { held }, if: { isPending: true } })
+      const hold = updateOf(request, { set: { held, hasFailed: true }, if: { isPending: true } })
       yield* inGroup({ checks: fencingChecks, operations: [hold], length: cause.length })
       return void cronFailures!.delete(requestId)
     }

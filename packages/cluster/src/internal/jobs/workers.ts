@@ -3,7 +3,7 @@ import { Database } from "@distri/core/database/node/Database"
 import { DbWrite } from "@distri/core/functions/DbWrite"
 import { Acting } from "@distri/core/rpc/Actor"
 import { chargeFiber } from "@distri/core/rpc/chargeFiber"
-import { exactJson } from "@distri/core/rpc/codec/exactJson"
+import { strictPayload } from "@distri/core/rpc/codec/strictJson"
 import { keepDefect } from "@distri/core/rpc/FailureSink"
 import { Witness } from "@distri/core/functions/node/Inspection"
 import * as WriteHold from "@distri/core/database/node/writeHold"
@@ -69,6 +69,7 @@ export const startWorkers = Effect.fnUntraced(function* (
     ...options,
     policy,
     groupOfJob: (job: Job) => groupOfElement(definition, itemOf(job).element),
+    decode: onFailed && ((job: Job) => decode(definition.schema, itemOf(job).element)),
     onFailed: onFailed && commitWith(node!, definition, onFailed)
   }
   if (node && policy.groupOf)
@@ -190,11 +191,14 @@ const withinGrace = (node: Blocks["Service"] | undefined, ended: Effect.Effect<u
     grace
   )
 
+const decode = (schema: Definition["schema"], element: unknown) =>
+  Schema.decodeUnknownEffect(strictPayload(schema))(element)
+
 /** A payload that does not decode, or for which the program's function fails, gets no group. */
 const groupOfElement = ({ policy: { groupOf }, schema }: Definition, element: unknown) =>
   groupOf === undefined
     ? Effect.undefined
-    : Effect.suspend(() => Schema.decodeUnknownEffect(exactJson(schema))(element)).pipe(
+    : Effect.suspend(() => decode(schema, element)).pipe(
         Effect.map(groupOf),
         Effect.catch(() => Effect.undefined),
         Effect.catchDefect(() => Effect.undefined)
@@ -250,7 +254,7 @@ const commitWith =
     // `ending` is the fence. It comes first, so that the program can withdraw or replace the failed job.
     const body = Effect.gen(function* () {
       yield* Effect.orDie(writeAll(yield* DbWrite, ending))
-      const value = yield* Schema.decodeUnknownEffect(exactJson(definition.schema))(element)
+      const value = yield* decode(definition.schema, element)
       job.decoded.value = value
       yield* attemptOf(whoOf(definition), () => onFailed(value, info), id)
     }) as Effect.Effect<void, unknown>

@@ -117,6 +117,8 @@ export class Requests extends Collection.make(`${prefix}requests`, {
     isCompensation: optional(Schema.Boolean),
     /** Of a transactional activity of an old run: the hashes of the writes that it committed when it suspended. */
     committed: optional(Schema.Array(Schema.String)),
+    /** Of a cron run: it has once failed permanently, and has then scheduled the next run. */
+    hasFailed: optional(Schema.Boolean),
     /** Of a cron run: its handler has been called, so no later time may replace it. */
     hasBegun: optional(Schema.Boolean),
     /** Of a cron run: which times were skipped, and why. */
