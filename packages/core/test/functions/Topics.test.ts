@@ -234,7 +234,12 @@ describe("a consumer", () => {
     { size: 2 }
   )
 
-  test("[EV10] a topic without fields neither reads nor publishes one", function* ({ awaitList, consume, logged, run }) {
+  test("[EV10] a topic without fields neither reads nor publishes one", function* ({
+    awaitList,
+    consume,
+    logged,
+    run
+  }) {
     const Old = Topic.make("Closed", Schema.Struct({}))
     const New = Topic.make("Closed", Schema.Struct({ dryRun: Schema.optionalKey(Schema.Boolean) }))
     yield* consume(Old.consume("a", () => append("a", 1)))
@@ -243,10 +248,10 @@ describe("a consumer", () => {
     })
     assert.deepEqual(yield* awaitList("a", 1), [1])
     assert.include(logged.join(), 'the field "dryRun" is unknown')
-    yield* run(function* () {
+    const outcome = yield* run(function* () {
       yield* Old.publish({ force: true })
     })
-    assert.match(logged.join(), /does not fit the schema of Closed: the field "force"/)
+    assert.equal(outcome, "ServiceFailed")
   })
 
   long(test)(

@@ -64,7 +64,11 @@ const waiting = ({ waits = 0 }: Job, cause: string) => ({
   ...dueIn(Math.min(1000 * 2 ** waits, waitMaxMs))
 })
 
-const waitingForReader = Effect.fnUntraced(function* (job: Job, { name }: TakeOptions, why: string) {
+const waitingForReader = Effect.fnUntraced(function* (
+  job: Job,
+  { name }: TakeOptions,
+  why: string
+) {
   const cause = shorten(why)
   if (job.cause !== cause)
     yield* Effect.logWarning(
@@ -293,7 +297,8 @@ export const make = Effect.fnUntraced(function* (
     if (job.isWithdrawn === true || (failure && held.withdrawn.isOpen())) return yield* remove(job)
     if (refusalOf(job, options) !== undefined) {
       const decoded = yield* Effect.exit(options.decode?.(job) ?? Effect.void)
-      if (decoded._tag === "Success" || !Cause.hasFails(decoded.cause)) return yield* fail(held, options)
+      if (decoded._tag === "Success" || !Cause.hasFails(decoded.cause))
+        return yield* fail(held, options)
       // It keeps its crashes, so that a node which can read it gives it up (WF135).
       const { inc, ...wait } = yield* waitingForReader(job, options, misfitOf(decoded.cause))
       const changes = { ...wait, inc: { ...inc, deliveries: -1 }, unset: ["claim", "worker"] }

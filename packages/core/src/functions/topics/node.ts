@@ -58,7 +58,9 @@ const make = Effect.fnUntraced(function* (node: string, offered: Services) {
     publish: (write, topic, schema, event) => {
       schemas.set(topic, schema)
       const issue = emptyPayloadIssue(schema.ast, event)
-      const json = issue ? Result.fail(issue) : jsonText(schema).encodeWithin(event, Limits.documentBytes.max)
+      const json = issue
+        ? Result.fail(issue)
+        : jsonText(schema).encodeWithin(event, Limits.documentBytes.max)
       if (Result.isFailure(json) && typeof json.failure === "number")
         return Effect.die(Limits.errorOf(`the topic ${topic}`, Limits.documentBytes))
       return Result.isSuccess(json)

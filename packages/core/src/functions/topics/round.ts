@@ -212,7 +212,8 @@ const handle = (
       .pipe(
         Result.flatMap((decoded) => {
           const json: unknown = JSON.parse(event.json)
-          const issue = emptyPayloadIssue(schema.ast, json) ?? unknownFieldIssue(schema.ast, json, decoded)
+          const issue =
+            emptyPayloadIssue(schema.ast, json) ?? unknownFieldIssue(schema.ast, json, decoded)
           return issue ? Result.fail(issue) : Result.succeed(decoded)
         })
       )

@@ -36,7 +36,9 @@ const issueAt = (path: ReturnType<typeof findDropped>) =>
 
 const isEmptyStruct = memoize((ast: AST) => {
   const form = toEncoded(ast)
-  return form._tag === "Objects" && form.propertySignatures.length + form.indexSignatures.length === 0
+  return (
+    form._tag === "Objects" && form.propertySignatures.length + form.indexSignatures.length === 0
+  )
 })
 
 /** A struct without fields passes its input through, so it drops no field, although its handler knows none. */
@@ -54,7 +56,9 @@ const strictOfAst = memoize((ast: AST) => {
   const decode = SchemaParser.decodeUnknownEffect(exact)
   return fromFunctions(
     (json) =>
-      Effect.flatMapEager(decode(json), (value) => orIssue(unknownFieldIssue(ast, json, value), value)),
+      Effect.flatMapEager(decode(json), (value) =>
+        orIssue(unknownFieldIssue(ast, json, value), value)
+      ),
     SchemaParser.encodeUnknownEffect(exact)
   )
 })
