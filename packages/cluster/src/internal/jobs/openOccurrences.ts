@@ -12,14 +12,15 @@ import { earliestFirst, hashOfQueue } from "./stored.ts"
 
 const isNew = ({ lastAt, overlap }: Schedule) => lastAt === undefined && overlap === "skip"
 
+const note = (mirror: Mirror<Job> | undefined, id: string, found: Found<Job> | undefined) => {
+  const isOpen = found?.document.occurrence !== undefined && found.document.state === "pending"
+  mirror?.set(id, isOpen ? found : undefined, 0)
+}
+
 /** Makes the function that gives each new schedule the `lastAt` of its open job, if it has one. */
 export const make = Effect.gen(function* () {
   const { documents } = yield* Database
   const mirrors = new Map<string, Mirror<Job>>()
-  const note = (mirror: Mirror<Job> | undefined, id: string, found: Found<Job> | undefined) => {
-    const isOpen = found?.document.occurrence !== undefined && found.document.state === "pending"
-    mirror?.set(id, isOpen ? found : undefined, 0)
-  }
   yield* followJobs({
     onChange: ({ after, before, id }) => {
       const [was, now] = [before, after] as Array<Found<Job> | undefined>
