@@ -25,6 +25,7 @@ import {
   type Place,
   type Replay,
   RestoreDocuments,
+  type Rows,
   type TriggerWrite
 } from "@distri/core/cloud/RestoreServices"
 import { upsertOf } from "@distri/core/database/caller/internal/replacePlan"
@@ -153,7 +154,7 @@ const findDerived = Effect.fnUntraced(function* (
     )
     const stays = (id: string) => !same.has(id) && !Plan.restores(part, name, id)
     const update = ({ collection, id, stamps }: TriggerWrite, change: (it: Dependency) => void) => {
-      if (!id || !Plan.restores(part, collection, id)) return
+      if (!Plan.restores(part, collection, id)) return
       const derived = found.get(collection)!
       if (!derived.has(id)) derived.set(id, { cause: name, lasting: [], stamps: [] })
       const dependency = derived.get(id)!
@@ -161,10 +162,11 @@ const findDerived = Effect.fnUntraced(function* (
       change(dependency)
     }
     const earlier = Stream.filter(source.documents, ({ _id }) => stays(_id))
-    const addedTo = new Set<string>()
-    yield* trace(request, name, [...newer].filter(stays), earlier, (undone, replayed) => {
-      for (const { collection } of replayed.filter(({ isMatch }) => isMatch))
-        addedTo.add(collection)
+    const [undoneRows, replayedRows]: [Array<Rows>, Array<Rows>] = [[], []]
+    yield* trace(request, name, [...newer].filter(stays), earlier, (undo, redo) => {
+      const [undone, replayed] = [undo.written, redo.written]
+      undoneRows.push(...undo.rows)
+      replayedRows.push(...redo.rows)
       const written = Arr.groupBy(undone, ({ collection, id }) => `${collection}/${id}`)
       for (const write of undone)
         update(write, (it) => {
@@ -180,17 +182,38 @@ const findDerived = Effect.fnUntraced(function* (
         update(write, (it) => (it.lasting = Arr.union(it.lasting, fields)))
       }
     })
-    // Their ids are unknown, so any newer match may be one of them.
-    for (const { source: target } of part.filter(({ remove }) => remove.size > 0))
-      if (addedTo.has(target.name))
-        return yield* failCommand(
-          `triggers have added documents to ${target.name} for changes in ${name} that would stay, and --drop could delete those, so nothing was restored; restore ${name} too, with --filter and --drop, or leave out --drop`
-        )
+    yield* refuseRows(part, name, undoneRows, replayedRows)
   }
   return found
 })
 
-type Writes = ReadonlyArray<TriggerWrite>
+/** The ids of the documents that triggers have added or deleted for changes in `cause` are unknown, so any may be one. */
+const refuseRows = Effect.fnUntraced(function* (
+  part: Part,
+  cause: string,
+  undone: Writes["rows"],
+  replayed: Writes["rows"]
+) {
+  const isReached = ({ collection, id }: Rows["parents"][number]) =>
+    part.some(
+      ({ below, changed, same, source }) =>
+        source.name === collection && [below, changed, same].some((ids) => ids.has(id))
+    )
+  for (const { missing, remove, source } of part) {
+    const isOwn = ({ collection }: Rows) => collection === source.name
+    const [before, after] = [undone.filter(isOwn), replayed.filter(isOwn)]
+    const refuse = (what: string) =>
+      failCommand(
+        `triggers have ${what} ${source.name} for changes in ${cause} that would stay, and the restore could undo that, so nothing was restored; restore those changes too (with --filter and --drop), or leave those documents out with --filter`
+      )
+    if (remove.size > 0 && after.some(({ isMatch }) => isMatch)) yield* refuse("added documents to")
+    const mayReturn = before.some(({ isMatch, parents }) => isMatch || parents.some(isReached))
+    if (missing.size > 0 && mayReturn && after.some(({ deletes }) => deletes))
+      yield* refuse("deleted documents of")
+  }
+})
+
+type Writes = Pick<(typeof RestoreDocuments.successSchema)["Type"], "rows" | "written">
 
 /** For each batch of changes since the backup, visits what triggers write when it is undone, and when it is replayed. */
 const trace = Effect.fnUntraced(function* <E>(
@@ -224,7 +247,7 @@ const trace = Effect.fnUntraced(function* <E>(
   })
   yield* Stream.runForEach(Stream.grouped(earlier, batchMax), (batch) => {
     const changes = batch.map((before) => ({ id: before._id, before }))
-    return Effect.zipWith(probe(batch, toLoad), replay(collection, changes, filter), visit)
+    return Effect.zipWith(probe(batch, toLoad, filter), replay(collection, changes, filter), visit)
   })
 })
 
@@ -251,13 +274,13 @@ const probe = Effect.fnUntraced(function* <A>(
         spared: [],
         filter: Packed.encode(filter)
       } as const
-      const { outcome, written } = yield* call(RestoreDocuments, request, { timeout: "1 minute" })
-      all.push(written)
+      const { outcome, ...writes } = yield* call(RestoreDocuments, request, { timeout: "1 minute" })
+      all.push(writes)
       if (batch.length === 1 || Result.isSuccess(outcome)) continue
     }
     batches.push(...Arr.split(batch, 2))
   }
-  return all.flat()
+  return { rows: all.flatMap(({ rows }) => rows), written: all.flatMap(({ written }) => written) }
 })
 
 /** The backup's derived values assume the references that the restore clears. */
@@ -275,8 +298,8 @@ const refuseCleared = (part: Part, changes: Plan.Changes) => {
   return Stream.runForEach(
     Stream.grouped(cleared, batchMax),
     Effect.fnUntraced(function* (batch) {
-      for (const { collection, id, named } of yield* replay(source.name, batch))
-        if (id && named.length > 0 && Plan.restores(part, collection, id))
+      for (const { collection, id, named } of (yield* replay(source.name, batch)).written)
+        if (named.length > 0 && Plan.restores(part, collection, id))
           return yield* failCommand(
             `triggers derive "${id}" of ${collection} from a reference of ${source.name} that would be cleared, so nothing was restored; first restore the deleted documents of ${Arr.dedupe([...dangling.keys()].map(({ to }) => to)).join(", ")}, which you can delete again afterwards`
           )
@@ -296,11 +319,10 @@ const refuseAppended = Effect.fnUntraced(function* (
     if (each.newer.size === each.remove.size && each.below.size === 0)
       keepsRows.delete(each.source.name)
   if (keepsRows.size === 0) return
-  const appendedBy = (writes: Writes) =>
-    [...keepsRows].filter((name) => {
-      const own = writes.filter(({ collection }) => collection === name)
-      return own.some(({ id }) => !id) && !own.some(({ id, isDeleted }) => id && isDeleted)
-    })
+  const appendedBy = ({ rows, written }: Writes) =>
+    rows
+      .flatMap(({ adds, collection }) => (adds && keepsRows.has(collection) ? collection : []))
+      .filter((name) => !written.some((it) => it.collection === name && it.isDeleted))
   const found: Array<string> = []
   // Apart, so that the add for one kind of change and that for the undo of another do not pass for a pair.
   for (const [newer, ids] of [
@@ -373,7 +395,6 @@ const sparing = (
   sealed: ReadonlySet<string>
 ): Tool => {
   const placesFor = ({ collection, fields, id, isDeleted }: TriggerWrite): Array<Place> => {
-    if (id === undefined) return sealed.has(collection) ? [{ collection }] : []
     const isRestored = Plan.restores(part, collection, id)
     const isBelow = part.some(({ below, source }) => source.name === collection && below.has(id))
     // A trigger that deletes documents may add them again under other ids.
@@ -397,7 +418,10 @@ const sparing = (
     let probed = yield* send("probe")
     // A trigger may have failed at a write that is now skipped, and go on to others.
     for (let known = 0; ; known = places.size) {
-      for (const place of probed.written.flatMap(placesFor))
+      const closed = probed.rows.flatMap(({ adds, collection }) =>
+        adds && sealed.has(collection) ? { collection } : []
+      )
+      for (const place of [...closed, ...probed.written.flatMap(placesFor)])
         places.set(JSON.stringify(place), place)
       if (places.size === known) break
       probed = yield* send("probe")
@@ -405,7 +429,7 @@ const sparing = (
     if (isDryRun && unnamed.length > 0 && Result.isSuccess(probed.outcome)) {
       const { _tag, collection } = (Packed.decode(request.edit) as Decoded).value as BulkEdit
       // The triggers have never seen the delete of a newer document, so that repeats nothing.
-      const mayRepeat = _tag === "Load" && probed.written.length > 0
+      const mayRepeat = _tag === "Load" && probed.rows.length > 0
       const { outcome, repeated } = mayRepeat ? yield* send("repeat") : probed
       const own = unnamed.filter((name) => name.startsWith(`${collection}.`))
       const isUnknown = Result.isFailure(outcome) || outcome.success.lacks === "triggers"

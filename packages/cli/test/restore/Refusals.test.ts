@@ -29,8 +29,12 @@ class Pins extends Collection.make("pins", {
 class Counts extends Collection.make("counts", {
   document: Struct({ _id, n: Int, title: optionalKey(_id), at: optionalKey(Int) })
 }) {}
+class Terms extends Collection.make("terms", {
+  document: Struct({ _id, post: _id }),
+  references: { post: { to: Posts, onDelete: "cascade" } }
+}) {}
 
-type Post = { readonly by?: string | null; readonly n?: number } | undefined
+type Post = { readonly _id: string; readonly by?: string | null; readonly n?: number } | undefined
 
 const add = (n: number) => Effect.asVoid(db(Counts).update("all", { inc: { n } }, { upsert: true }))
 const latest = (n = 0) => db(Counts).update("all", { max: { n } }, { upsert: true })
@@ -38,10 +42,16 @@ const counting = (before: Post, after: Post) => add(Number(!!after) - Number(!!b
 
 /** The backup has the user "u", and that user's post "p". */
 const start = Effect.fnUntraced(function* (
-  derive: (before: Post, after: Post) => Effect.Effect<unknown, any, any>
+  derive: (before: Post, after: Post, isCascade: boolean) => Effect.Effect<unknown, any, any>
 ) {
-  const trigger = Posts.trigger("derive", ({ after, before }) => derive(before, after) as never)
-  const node = yield* startNode({ collections: [Users, Posts, Pins, Counts] }, trigger as never)
+  const trigger = Posts.trigger(
+    "derive",
+    ({ after, before, isCascade }) => derive(before, after, isCascade) as never
+  )
+  const node = yield* startNode(
+    { collections: [Users, Posts, Pins, Counts, Terms] },
+    trigger as never
+  )
   const file = `${yield* newFolder}/backup`
   const edit = (...lines: Array<string>) => Effect.forEach(lines, (it) => node.succeed(`db ${it}`))
   yield* edit(`add users {"_id":"u"}`, `add posts {"_id":"p","by":"u","n":10}`)
@@ -247,5 +257,43 @@ it.live("[BK33] [BK37] a trigger that only notes the time causes no refusal", ()
     yield* edit("delete users u", "delete posts p")
     yield* restore("--collection posts --collection counts --filter {} --yes")
     assert.deepEqual(yield* json("db find counts"), first)
+  })
+)
+
+it.live("[BK39] a trigger that ignores cascades needs a choice only after a cascade", () =>
+  Effect.gen(function* () {
+    const { edit, file, refuse, restore, succeed, sum } = yield* start((before, after, isCascade) =>
+      isCascade ? Effect.void : counting(before, after)
+    )
+    yield* edit(`add posts {"_id":"reply","parent":"p"}`)
+    yield* succeed(`backup ${file} --force`)
+    yield* edit("delete posts reply")
+    yield* restore("--collection posts --on-conflict keep")
+    assert.equal(yield* sum, 2)
+    yield* edit("delete posts p")
+    yield* refuse("--collection posts", again)
+  })
+)
+
+it.live("[BK37] no document comes back that a trigger has deleted for a change that stays", () =>
+  Effect.gen(function* () {
+    const { edit, file, refuse, restore, succeed, text } = yield* start(
+      Effect.fnUntraced(function* (before, after) {
+        if (before) yield* db(Terms).deleteAll({ post: before._id })
+        if (after) yield* db(Terms).add({ post: after._id })
+      })
+    )
+    yield* edit(`add posts {"_id":"other"}`)
+    yield* succeed(`backup ${file} --force`)
+    yield* edit(`update posts p {"n":1}`, "delete posts other")
+    for (const flags of [
+      "--collection terms --filter {} --yes",
+      "--all --on-conflict keep",
+      `--collection posts --filter {"_id":"p"} --on-conflict keep --yes`
+    ])
+      yield* refuse(flags, /deleted documents of terms .* would stay/)
+    yield* restore(`--collection posts --filter {"_id":"other"} --yes`)
+    yield* restore("--all --filter {} --drop --yes")
+    assert.equal(yield* text("db find terms --count"), "2")
   })
 )

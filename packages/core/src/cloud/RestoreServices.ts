@@ -13,19 +13,32 @@ import { EditDocuments, EditRefused } from "./BulkEditServices.ts"
 const Place = Schema.Struct({ collection: Schema.String, id: Schema.optionalKey(Schema.String) })
 export type Place = typeof Place.Type
 
+const Named = Schema.Struct({ collection: Schema.String, id: Schema.String })
+
 /** A document that triggers have written, with the top-level fields that differ in the end. */
 const TriggerWrite = Schema.Struct({
-  ...Place.fields,
+  ...Named.fields,
   fields: Schema.Array(Schema.String),
   /** The top-level fields that the writes name, also without an effect. An add names `_id`. */
   named: Schema.Array(Schema.String),
   /** Those that get the current time. They are derived from no document, and so are in neither of the other lists. */
   stamps: Schema.Array(Schema.String),
-  isDeleted: Schema.Boolean,
-  /** Without an `id`: whether an added document matches the request's `filter`. */
-  isMatch: Schema.Boolean
+  isDeleted: Schema.Boolean
 })
 export type TriggerWrite = typeof TriggerWrite.Type
+
+/** What triggers do to a collection. An added document may get another id each time, so this describes it instead. */
+const Rows = Schema.Struct({
+  collection: Schema.String,
+  adds: Schema.Boolean,
+  /** Also if nothing has matched. */
+  deletes: Schema.Boolean,
+  /** Whether an added document matches the request's `filter`. */
+  isMatch: Schema.Boolean,
+  /** The documents whose deletes would cascade to an added one. */
+  parents: Schema.Array(Named)
+})
+export type Rows = typeof Rows.Type
 
 export const changedFields = (before: Fields, after: Fields) =>
   Object.keys({ ...before, ...after }).filter((name) => !equals(before[name], after[name]))
@@ -67,6 +80,7 @@ export class RestoreDocuments extends Service.make("distri/RestoreDocuments", {
   success: Schema.Struct({
     outcome: Schema.Result(EditDocuments.successSchema, EditRefused),
     written: Schema.Array(TriggerWrite),
+    rows: Schema.Array(Rows),
     repeated: Schema.Array(Schema.Struct({ ...Place.fields, trigger: Schema.String }))
   })
 }) {}

@@ -274,21 +274,25 @@ export class Transaction {
   }
 
   /** Stores a consequence of the current write, such as its cascade. No rules or checks apply. */
-  storeUnchecked(definition: Any, operation: DbOperation): Effect.Effect<void, DbError> {
+  storeUnchecked(
+    definition: Any,
+    operation: DbOperation,
+    isCascade = true
+  ): Effect.Effect<void, DbError> {
     return Effect.suspend(() =>
       Effect.flatMapEager(applyToCopy(this, { definition, operation }), (it) =>
-        this.#publish(it, true)
+        this.#publish(it, isCascade)
       )
     )
   }
 
-  #publish(applied: Applied, isCascade?: true): Effect.Effect<void> {
+  #publish(applied: Applied, isCascade = false): Effect.Effect<void> {
     const { definition, draft, recorded } = applied
     if (this.#hasEnded) return usedAfterEnd()
     const unknown = Triggers.checkKnown(this, definition)
     if (unknown) return this.abort(unknown)
     if (this.host.triggers.of(definition.collection))
-      this.triggerQueue.add(applied, isCascade ?? false, this.#isCorrecting)
+      this.triggerQueue.add(applied, isCascade, this.#isCorrecting)
     this.draft = draft
     for (const write of recorded) this.writes.push(write)
     for (const change of draft.changes) this.changes.push(change)

@@ -6,6 +6,7 @@ import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import * as Struct from "effect/Struct"
+import type * as Types from "effect/Types"
 import { FieldsSchema, operatorNames } from "@distri/store/command/Command"
 import { InvalidCommand } from "@distri/store/command/Refusal"
 import { compile } from "@distri/store/filter/compile"
@@ -27,6 +28,7 @@ import { DbRead } from "../../../functions/DbRead.ts"
 import type { DbError, DbOperation, DbWrite } from "../../../functions/DbWrite.ts"
 import type { Returned } from "../../../functions/dbWrites.ts"
 import { Cascades } from "../../../functions/references/storage.ts"
+import { noCorrection, scan, sourceOf } from "../../../functions/stored/scan.ts"
 import type { Applied } from "../../../functions/transaction/apply.ts"
 import { CurrentTransaction, type Transaction } from "../../../functions/transaction/Transaction.ts"
 import { TriggerWrites } from "../../../functions/transaction/triggers.ts"
@@ -39,7 +41,8 @@ import {
   type Place,
   type Replay,
   RestoreDocuments,
-  RestoreSchedules
+  RestoreSchedules,
+  type Rows
 } from "../../RestoreServices.ts"
 import { unpackAs } from "./unpack.ts"
 
@@ -77,6 +80,7 @@ const restoreDocuments = Effect.fnUntraced(function* (
   const clock = yield* Clock.clockWith(Effect.succeed)
   const seen: Seen = {
     notes: new Map(),
+    rows: new Map(),
     writers: new Map(),
     changes: new Set(),
     repeated: [],
@@ -97,21 +101,21 @@ const restoreDocuments = Effect.fnUntraced(function* (
     stamps: [...stamps],
     isDeleted: after === undefined
   }))
-  return { outcome, written, repeated: seen.repeated }
+  return { outcome, written, rows: [...seen.rows.values()], repeated: seen.repeated }
 })
 
 /** A document before the first write of a trigger, and after the last. */
-interface Note extends Place, Partial<Record<"before" | "after", Fields | undefined>> {
+interface Note extends Required<Place>, Partial<Record<"before" | "after", Fields | undefined>> {
   /** By field: the sum of its increments, or NaN after any other write. */
   readonly sums: Map<string, number>
   readonly stamps: Set<string>
-  readonly isMatch: boolean
 }
 
 /** What the triggers of one request have written. */
 interface Seen {
   /** By collection and id. */
   readonly notes: Map<string, Note>
+  readonly rows: Map<string, Types.DeepMutable<Rows>>
   /** The last trigger, by collection and field. That of `_id` has added or deleted a document. */
   readonly writers: Map<string, string>
   readonly changes: Set<unknown>
@@ -128,29 +132,27 @@ const repeating = (seen: Seen): NonNullable<How["repeating"]> =>
     yield* writing
     const first = tx.changes.slice() as Array<Change>
     // A real delete would also cascade to the documents of earlier batches, which the load does not add again.
-    const own = new Map<Change, Any>()
+    const own: Array<Change> = []
     const added = new Set<string>()
     for (const change of first) {
       const { after, before, collection, id } = change
-      const isOfLoad = collection === definition.collection && !seen.changes.has(change)
-      const edge = tx.host.references
-        .from(collection)
-        .find(
-          ({ onDelete, path, to }) =>
-            onDelete === "cascade" &&
-            !before &&
-            seen.changes.has(change) &&
-            idsAt(after!.document, path).some((it) => added.has(`${to.collection}/${it}`))
+      const follows =
+        !before &&
+        parentsOf(tx, collection, after!.document).some((it) =>
+          added.has(`${it.collection}/${it.id}`)
         )
-      if (!isOfLoad && !edge) continue
-      own.set(change, edge?.from ?? definition)
+      if (seen.changes.has(change) ? !follows : collection !== definition.collection) continue
+      own.push(change)
       if (!before) added.add(`${collection}/${id}`)
     }
-    for (const [{ before, collection, id }, source] of [...own].toReversed()) {
+    for (const { after, before, collection, id } of own.toReversed()) {
       const undo: DbOperation = before
         ? { _tag: "UpdateDocument", collection, id, replace: before.document, upsert: true }
         : { _tag: "DeleteDocuments", collection, filter: { _id: id } }
-      yield* Effect.catch(tx.storeUnchecked(source, undo), tx.abort)
+      const parents = parentsOf(tx, collection, after?.document ?? {}, before ? "clear" : "cascade")
+      const lost = yield* Effect.findFirst(parents, (it) => isLost(tx, it))
+      const source = tx.host.references.listed.get(collection) ?? definition
+      yield* Effect.catch(tx.storeUnchecked(source, undo, lost._tag === "Some"), tx.abort)
     }
     yield* tx.triggerQueue.after(Effect.void)
     const result = yield* writing
@@ -162,6 +164,29 @@ const repeating = (seen: Seen): NonNullable<How["repeating"]> =>
     )
     return result
   })
+
+const parentsOf = ({ host }: Transaction, from: string, document: Fields, action = "cascade") =>
+  host.references
+    .from(from)
+    .flatMap(({ key, onDelete, path, to: { collection } }) =>
+      onDelete === action && key === "_id"
+        ? idsAt(document, path).map((id) => ({ collection, id }))
+        : []
+    )
+
+/** Whether the cloud lacks it, although the dry run may have added it. */
+const isLost = Effect.fnUntraced(function* (
+  { host }: Transaction,
+  { collection, id }: Required<Place>
+) {
+  const { examined } = yield* scan(
+    sourceOf(host),
+    noCorrection,
+    { collection, filter: { _id: id } },
+    () => {}
+  )
+  return examined === 0
+})
 
 /** The net effect of `changes`. A new id differs each time, so only the number of documents counts for those. */
 const differencesIn = (changes: ReadonlyArray<Change>): Array<Place & { field: string }> =>
@@ -347,22 +372,36 @@ const noting = (seen: Seen, mode: Mode, write: Write, trigger: Trigger): Write =
         seen.changes.add(change)
         if (change.kind !== "updated") writers.set(`${change.collection}/_id`, nameOf(trigger))
       }
-      const blank = () => ({
+      const rows = seen.rows.get(collection) ?? {
         collection,
-        sums: new Map(),
-        stamps: new Set<string>(),
-        isMatch: false
-      })
-      if (adds) {
-        const all = operation._tag === "Batch" ? operation.operations : [operation]
-        const isMatch = all.some((it) => !("document" in it) || seen.matches(it.document as never))
-        notes.set(collection, { ...blank(), isMatch: isMatch || !!notes.get(collection)?.isMatch })
+        adds: false,
+        deletes: false,
+        isMatch: false,
+        parents: []
+      }
+      seen.rows.set(collection, rows)
+      rows.adds ||= adds
+      rows.deletes ||= operation._tag.startsWith("Delete")
+      for (const each of adds
+        ? operation._tag === "Batch"
+          ? operation.operations
+          : [operation]
+        : []) {
+        const document = "document" in each ? (each.document as Document) : undefined
+        rows.isMatch ||= !document || seen.matches(document)
+        rows.parents.push(...parentsOf(tx, collection, document ?? {}))
       }
       const times = [seen.startMs, tx.draft.nowMs, seen.clock.currentTimeMillisUnsafe()]
       const isNow = (ms: number) => ms >= Math.min(...times) && ms <= Math.max(...times)
       for (const id of ids) {
         const [key, before] = [`${collection}/${id}`, stored.get(id)]
-        const note: Note = notes.get(key) ?? { ...blank(), id, before }
+        const note: Note = notes.get(key) ?? {
+          collection,
+          id,
+          before,
+          sums: new Map(),
+          stamps: new Set()
+        }
         for (const [field, operator, operand] of namedBy(operation, before)) {
           if (operator === "currentDate" || isNow(timeOf(operand))) note.stamps.add(field)
           else {
