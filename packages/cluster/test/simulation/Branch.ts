@@ -19,7 +19,7 @@ const signalOf = (step: string) => DurableDeferred.make(step, { error: Schema.St
 /** A planned signal may come after the end of its run. */
 export const ignoreIfLate = <A, E, R>(signalling: Effect.Effect<A, E, R>) =>
   Effect.catchDefect(signalling, (defect) =>
-    String(defect).includes("has ended, so the signal") ? Effect.void : Effect.die(defect)
+    /has ended.*, so the signal/.test(String(defect)) ? Effect.void : Effect.die(defect)
   )
 
 export const sendSignal = Effect.fnUntraced(function* (id: string, step: string, isVeto: boolean) {

@@ -68,9 +68,9 @@ export const make = ({ checkQuota, store, version, write }: Options) =>
     if (first !== undefined && isInternal) return
     const exit = yield* Effect.orDie(textOf(deferred, signal))
     const check = Effect.suspend(() =>
-      isInternal ? Effect.void : checkEffect(store, signal, exit)
+      isInternal ? Effect.undefined : checkEffect(store, signal, exit)
     )
-    if (first !== undefined) return yield* check
+    if (first !== undefined) return void (yield* check)
     const startedAt = yield* Clock.currentTimeMillis
     const setOnInsert = {
       kind: "signal",
@@ -92,9 +92,10 @@ export const make = ({ checkQuota, store, version, write }: Options) =>
         replay.write([...checks, ...writes], exit.length, changes)
       )
       // If a signal has come just now, the next replay decides the race again.
-      yield* Effect.catch(replay.underWay.during(written), (error) =>
-        Effect.sync(() => (isDuplicate(error) ? replay.halt() : replay.cut()))
-      )
+      yield* Effect.match(replay.underWay.during(written), {
+        onSuccess: () => {},
+        onFailure: (error) => (isDuplicate(error) ? replay.halt() : replay.cut())
+      })
       if (isAwaited) yield* replay.wakeAfter(headStartMs, _id, name)
       if (name.startsWith(racePrefix)) yield* inPlace((place) => hand(place, _id))
       return

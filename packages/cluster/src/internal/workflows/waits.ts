@@ -30,20 +30,6 @@ interface Options {
 
 /** Builds the engine's `deferredResult` and `scheduleClock`. */
 export const make = ({ store, version }: Options) => {
-  const readOnce = Effect.fnUntraced(function* (replay: Replay, deferred: Deferred, id: string) {
-    const { name } = deferred
-    // Before the read, so that no signal falls in between.
-    if (!name.startsWith(racePrefix)) replay.missed.set(id, name)
-    if (replay.lost.size > 0 && !replay.pass && replay.lost.delete(Store.shortId(id)))
-      yield* Effect.orElseSucceed(replay.write([], 0, withLost(replay)), () => replay.cut())
-    const signal = yield* store.getStep(id)
-    const exit = yield* signal === undefined
-      ? Effect.succeed(deadlineOf(replay, name) <= replay.run.now ? Exit.void : undefined)
-      : replay.orHalt(`the deferred ${name}`, parseExit(deferred, signal.exit!))
-    if (exit !== undefined) replay.missed.delete(id)
-    return exit
-  })
-
   const read = Effect.fnUntraced(function* (place: Steps.Place, deferred: Deferred) {
     const { instance, replay } = place
     const { pass, underWay } = replay
@@ -55,7 +41,7 @@ export const make = ({ store, version }: Options) => {
     if (pass !== undefined) yield* pass.admit(entry)
     const fiber = yield* Effect.fiber
     if (!isEffectsDeferred(name)) replay.waiters.set(fiber, id)
-    const once = underWay.during(readOnce(replay, deferred, id))
+    const once = underWay.during(readOnce(store, replay, deferred, id))
     let exit = yield* once
     if (exit === undefined && !isRace) {
       if (pass !== undefined) return yield* pass.park
@@ -111,6 +97,25 @@ export const make = ({ store, version }: Options) => {
       )
   }
 }
+
+const readOnce = Effect.fnUntraced(function* (
+  store: Store.Store,
+  replay: Replay,
+  deferred: Deferred,
+  id: string
+) {
+  const { name } = deferred
+  // Before the read, so that no signal falls in between.
+  if (!name.startsWith(racePrefix)) replay.missed.set(id, name)
+  if (replay.lost.size > 0 && !replay.pass && replay.lost.delete(Store.shortId(id)))
+    yield* Effect.orElseSucceed(replay.write([], 0, withLost(replay)), () => replay.cut())
+  const signal = yield* store.getStep(id)
+  const exit = yield* signal === undefined
+    ? Effect.succeed(deadlineOf(replay, name) <= replay.run.now ? Exit.void : undefined)
+    : replay.orHalt(`the deferred ${name}`, parseExit(deferred, signal.exit!))
+  if (exit !== undefined) replay.missed.delete(id)
+  return exit
+})
 
 const sleepIdOf = (replay: Replay, name: string) => Store.stepId(replay.run._id, "t", name)
 
