@@ -58,7 +58,8 @@ export const restore = Effect.fnUntraced(function* (
   options: Options
 ) {
   yield* Whole.requireNoCascade
-  const stored = backup.collections
+  const noted = named.length > 0 ? named : backup.collections.map(({ name }) => name)
+  const stored = yield* Whole.withoutExpired(backup.collections, noted)
   const [references, upgrade] = [yield* listReferences, yield* Upgrading.make]
   const all = stored.map((each) => ({ ...each, documents: upgrade(each.name, each.documents) }))
   const selected = all.filter(({ name }) => named.length === 0 || named.includes(name))
@@ -87,28 +88,16 @@ export const restore = Effect.fnUntraced(function* (
     return yield* failCommand(
       `no document of ${selected.length === 1 ? selected[0]!.name : "the backup"} matches the filter; check the field's name, or take an earlier backup`
     )
-  const { consequences, isDeleted, isInCircle, mustWait, rankOf } = yield* Deletions.follow(
+  const deletions = yield* Deletions.follow(
     checked,
     concerned.map(({ remove, source }) => ({ collection: source.name, ids: [...remove] })),
     (name, id) => concerned.some(({ replace, source }) => source.name === name && replace.has(id)),
     firing
   )
-  // Referrers go first. The leader would finish a large cascade among them, and spare nothing from its triggers.
-  const order = concerned.filter(({ remove }) => remove.size > 0).toReversed()
-  const doomed = order.map(({ remove, source: { name } }, at) => ({
-    collection: name,
-    ids: [...remove].toSorted((a, b) => rankOf(name, a) - rankOf(name, b)),
-    // A circle has no such order.
-    isAtomic:
-      firing.length > 0 &&
-      ([...remove].some((id) => isInCircle(name, id)) ||
-        references.some(
-          ({ from, to }) => to === name && order.findIndex((it) => it.source.name === from) > at
-        ))
-  }))
+  const { consequences, isDeleted, mustWait } = deletions
+  const doomed = inOrderOfDeletes(concerned, deletions, references, firing)
   const shown = yield* show(concerned, consequences)
-  const isRestored = (name: unknown, id: string) => Plan.restores(wanted, name, id)
-  const schedules = yield* Schedules.prepare(backup, isRestored, options)
+  const schedules = yield* prepareSchedules(backup, wanted, options)
   const total = shown + schedules.count
   if (total === 0) return yield* note("there is nothing to change")
   yield* Effect.forEach(consequences, (each) => refuseLoss(stored, checked, each))
@@ -134,6 +123,42 @@ export const restore = Effect.fnUntraced(function* (
     yield* schedules.write
   }).pipe(Effect.provideService(Client, client), Effect.scoped)
   yield* note(`changed ${plural(total, "document")}`)
+})
+
+/** Referrers go first. The leader would finish a large cascade among them, and spare nothing from its triggers. */
+const inOrderOfDeletes = (
+  concerned: ReadonlyArray<Changes>,
+  { isInCircle, rankOf }: Effect.Success<ReturnType<typeof Deletions.follow>>,
+  references: Plan.Request["references"],
+  firing: ReadonlyArray<string>
+): Doomed => {
+  const order = concerned.filter(({ remove }) => remove.size > 0).toReversed()
+  return order.map(({ remove, source: { name } }, at) => ({
+    collection: name,
+    ids: [...remove].toSorted((a, b) => rankOf(name, a) - rankOf(name, b)),
+    // A circle has no such order.
+    isAtomic:
+      firing.length > 0 &&
+      ([...remove].some((id) => isInCircle(name, id)) ||
+        references.some(
+          ({ from, to }) => to === name && order.findIndex((it) => it.source.name === from) > at
+        ))
+  }))
+}
+
+/** A stored document below a match gets only its missing schedules: an interrupted restore may have written it. */
+const prepareSchedules = Effect.fnUntraced(function* (
+  backup: Opened,
+  all: ReadonlyArray<Changes>,
+  options: Options
+) {
+  const isBelow = (name: unknown, id: string) =>
+    all.some(({ below, source }) => source.name === name && below.has(id))
+  const isRestored = (name: unknown, id: string) =>
+    Plan.restores(all, name, id) && !isBelow(name, id)
+  const own = yield* Schedules.prepare(backup, isRestored, options)
+  const below = yield* Schedules.prepare(backup, isBelow, { ...options, keeps: true })
+  return { count: own.count + below.count, write: Effect.andThen(own.write, below.write) }
 })
 
 const onlyMissing = (plan: Plan.Plan): Plan.Plan => ({

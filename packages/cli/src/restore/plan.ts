@@ -37,6 +37,8 @@ export interface Plan {
   readonly withheld: Set<string>
   /** Any version. The document belongs to a match by `cascade`. */
   readonly below: Set<string>
+  /** Of `below`, the same version. An interrupted restore may have written it, with what triggers had derived. */
+  readonly intact: Set<string>
   /** By reference: the deleted documents that those to be written name, and that stay deleted. */
   readonly dangling: Map<ReferenceInfo, Set<string>>
 }
@@ -73,7 +75,10 @@ export const make = Effect.fnUntraced(function* (request: Request) {
   yield* leaveOutOrphans(plans, cascades, linksOf)
   for (const reference of references.filter((each) => !cascades.includes(each)))
     yield* findDangling(plans, reference, linksOf)
-  for (const plan of plans.values()) yield* compareCleared(request, plan)
+  for (const plan of plans.values()) {
+    yield* compareCleared(request, plan)
+    yield* compareBelow(request, plan)
+  }
   return inOrder(plans, request.references).filter(
     (plan) =>
       request.selected.includes(plan.source) ||
@@ -91,6 +96,7 @@ export const emptyPlan = (source: Source): Plan => ({
   orphaned: new Set(),
   withheld: new Set(),
   below: new Set(),
+  intact: new Set(),
   dangling: new Map()
 })
 
@@ -128,8 +134,10 @@ export type Changes = ReturnType<typeof changesOf>
 /** Whether the document ends as it is in the backup. */
 export const restores = (all: ReadonlyArray<Changes>, collection: unknown, id: string) =>
   all.some(
-    ({ missing, remove, replace, same, source }) =>
-      source.name === collection && [missing, remove, replace, same].some((ids) => ids.has(id))
+    ({ changed, intact, missing, remove, replace, same, source }) =>
+      source.name === collection &&
+      ([missing, remove, replace, same].some((ids) => ids.has(id)) ||
+        (intact.has(id) && !changed.has(id)))
   )
 
 export const getAll = (
@@ -284,6 +292,14 @@ const compareCleared = Effect.fnUntraced(function* (request: Comparison, plan: P
     same.add(document._id)
   })
 })
+
+const compareBelow = (request: Comparison, { below, intact, source }: Plan) =>
+  forEachWithCurrent(
+    request,
+    source.name,
+    Stream.filter(below.size > 0 ? documentsOf(source) : Stream.empty, ({ _id }) => below.has(_id)),
+    (document, current) => void (equals(current ?? null, document) && intact.add(document._id))
+  )
 
 const leaveOutOrphans = Effect.fnUntraced(function* (
   plans: Plans,

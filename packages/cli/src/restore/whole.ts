@@ -5,7 +5,9 @@
 import { Backup, Client } from "@distri/core"
 import { fetchShapes } from "@distri/core/client/editing"
 import { listTriggers, withoutTriggers } from "@distri/core/client/triggers"
+import { expiryOf } from "@distri/store/state/toStored"
 import type { Document } from "@distri/store/value/Value"
+import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import * as Struct from "effect/Struct"
@@ -42,11 +44,11 @@ type Sources = ReadonlyArray<Plan.Source>
 const useFilter = `\nto keep references valid, restore the missing document first, or add --filter '{}', which previews and applies their "clear" or "cascade"`
 
 /** Returns no results after a dry run. */
-export const restore = Effect.fnUntraced(function* (given: Sources, options: Options) {
+export const restore = Effect.fnUntraced(function* (selected: Sources, options: Options) {
   const client = yield* Client
   const { documents } = client
   const { all, drop, onConflict = "fail" } = options
-  const names = given.map(({ name }) => name)
+  const names = selected.map(({ name }) => name)
   yield* requireNoCascade
   const occupied = drop ? [] : yield* Effect.filter(names, hasDocuments)
   if (occupied.length > 0 && onConflict === "fail")
@@ -57,9 +59,17 @@ export const restore = Effect.fnUntraced(function* (given: Sources, options: Opt
   const checked: Checked = isExact ? new Set() : yield* listChecked(options.unchecked)
   const keeps = onConflict === "keep"
   if (drop && checked.size > 0) yield* refuseTriggers(names)
+  // A full restore leaves them to the expiry, which also cascades.
+  const live = (sources: Sources, noted: ReadonlyArray<string> = []) =>
+    isExact || options.unchecked ? Effect.succeed([...sources]) : withoutExpired(sources, noted)
+  const given = yield* live(selected, names)
+  const backup = { ...options.backup, collections: yield* live(options.backup.collections) }
   const defined = yield* withDefinitions(given)
   if (!keeps) yield* checkFit(checked, given, defined)
-  const { isRestored, sources, tool } = yield* besideTriggers(checked, defined, options)
+  const { isRestored, sources, tool } = yield* besideTriggers(checked, defined, {
+    ...options,
+    backup
+  })
   const check = Effect.gen(function* () {
     if (!isExact && !options.restoreAccess) yield* refuseAccess(checked, sources, keeps)
     if (drop && checked.size > 0) yield* refuseCascades(checked, sources)
@@ -77,7 +87,7 @@ export const restore = Effect.fnUntraced(function* (given: Sources, options: Opt
     () => drop,
     useFilter
   ).pipe(Effect.provideService(Client, tool))
-  const schedules = yield* Schedules.prepare(options.backup, isRestored, { ...options, keeps })
+  const schedules = yield* Schedules.prepare(backup, isRestored, { ...options, keeps })
   const outcome = yield* confirm(checked, sources, options)
   if (outcome === "previewed") return []
   // The cloud may have changed while the prompt waited.
@@ -111,6 +121,29 @@ export const withDefinitions = Effect.fnUntraced(function* (all: Sources) {
     Effect.map(Backup.describe(client.documents, source.name), (stored): Plan.Source => {
       const declared = collections.findLast(({ name }) => name === source.name)?.definition
       return { ...source, definition: stored ?? declared ?? source.definition }
+    })
+  )
+})
+
+/** Nobody could read such a document, but it would fire triggers, and need unique keys that others may have taken (BK41). */
+export const withoutExpired = Effect.fnUntraced(function* (
+  all: Sources,
+  noted: ReadonlyArray<string>
+) {
+  const [defined, nowMs] = [yield* withDefinitions(all), yield* Clock.currentTimeMillis]
+  return yield* Effect.forEach(
+    all,
+    Effect.fnUntraced(function* (source, at) {
+      const { expires } = defined[at]!.definition
+      if (expires === undefined) return source
+      const isLive = (document: Document) => (expiryOf(expires, document) ?? Infinity) > nowMs
+      const documents = Stream.filter(source.documents, isLive)
+      const count = noted.includes(source.name) ? yield* Stream.runCount(documents) : source.count
+      if (count < source.count)
+        yield* note(
+          `${source.name}: ${plural(source.count - count, "expired document")} of the backup to leave out`
+        )
+      return { ...source, count, documents }
     })
   )
 })

@@ -136,6 +136,8 @@ export interface Restore {
   readonly filter?: Partial<Doc>
 }
 
+const tallyOf = (all: ReadonlyArray<Doc>) => find(all, tallyId)?.points
+
 /** `serial` numbers the channels that triggers add. */
 export const restore = (state: State, backup: State, how: Restore, serial: number): Verdict => {
   const { collections, filter, mode } = how
@@ -152,7 +154,9 @@ export const restore = (state: State, backup: State, how: Restore, serial: numbe
     return { state: { ...state, documents }, reasons: reasonsOf({ noMatch: !matches.length }) }
   }
   const [keeps, drops] = [mode.includes("keep"), /drop|unchecked/.test(mode)]
-  const part = filter ? partOf(state.documents, backup.documents, matches) : matches
+  const { below, part } = filter
+    ? partOf(state.documents, backup.documents, matches)
+    : { below: [], part: matches }
   // The tally is left to its trigger if that would count a signup which stays deleted.
   const leavesTally =
     mode !== "unchecked" &&
@@ -169,8 +173,8 @@ export const restore = (state: State, backup: State, how: Restore, serial: numbe
     .filter(({ team }) => !inCollection(written, "channels").some((each) => each.team === team))
     .map(({ team }) => ({ _id: idOf(team, "channels", serial), team }))
   const documents = merged(state.documents, [...written, ...added]).filter((each) => !isNewer(each))
-  const owned = Object.entries(backup.schedules).filter(
-    ([id]) => find(part, id) && !(keeps && id in state.schedules)
+  const owned = Object.entries(backup.schedules).filter(([id]) =>
+    id in state.schedules ? !keeps && find(part, id) : find([...part, ...below], id)
   )
   const after = settled({
     documents: filter ? documents.map((each) => cleared(documents, each)) : documents,
@@ -181,7 +185,6 @@ export const restore = (state: State, backup: State, how: Restore, serial: numbe
     ({ _id }) => !find(backup.documents, _id)
   )
   const bonusesOf = (all: ReadonlyArray<Doc>) => all.filter(({ signup }) => find(staying, signup))
-  const tallyOf = (all: ReadonlyArray<Doc>) => find(all, tallyId)?.points
   const losesCount =
     bonusesOf(after.documents).length < bonusesOf(state.documents).length ||
     (staying.length > 0 && tallyOf(after.documents) !== tallyOf(state.documents))
@@ -216,7 +219,7 @@ const listOf = (all: ReadonlyArray<Doc>, name: Name) =>
 
 export const byId = (a: Doc, b: Doc) => (a._id < b._id ? -1 : 1)
 
-/** The matches of a filter, with what was deleted below them, and without what would be an orphan. */
+/** The matches of a filter, with what was deleted below them, and without what would be an orphan. `below` stays. */
 const partOf = (stored: ReadonlyArray<Doc>, backup: ReadonlyArray<Doc>, matches: Array<Doc>) => {
   const reached = [...matches]
   const isBelow = (old: Doc) =>
@@ -231,5 +234,6 @@ const partOf = (stored: ReadonlyArray<Doc>, backup: ReadonlyArray<Doc>, matches:
     size = part.length
     part = part.filter((each) => !isOrphan(all, each))
   }
-  return part
+  const below = reached.filter((each) => !matches.includes(each) && find(stored, each._id))
+  return { below, part }
 }
