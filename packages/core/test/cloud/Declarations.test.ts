@@ -1,7 +1,7 @@
 /** What a node does about a stored collection that differs from its declaration. `DeclarationsModel` has deploys. */
 import { date } from "@distri/store/value/Compare"
 import { assert } from "@effect/vitest"
-import { Cause, DateTime, Duration, Effect, Exit, Fiber, Schema } from "effect"
+import { Cause, Clock, DateTime, Duration, Effect, Exit, Fiber, Schema } from "effect"
 import { startClient } from "../../../harness/cloud.ts"
 import { Backup, Collection, Database, db, TakeBackup } from "../../src/index.ts"
 import { rawOf } from "../../src/database/node/RawDatabase.ts"
@@ -248,6 +248,44 @@ for (const end of ["stop", "crash"] as const)
     },
     { collections: [notes()] }
   )
+
+test(
+  "[DB21] a leader that has just started suspends the expiry of a later release that is away",
+  function* (cloud) {
+    const { add, count, start } = toolsFor(cloud)
+    const canary = cloud.start(7402, { collections: [notes({ expires: "until" })], voter: false })
+    const { crash } = yield* canary
+    yield* add({ code: "a", until: date((yield* Clock.currentTimeMillis) + 4000) })
+    yield* Effect.all([crash, cloud.nodes[0]!.crash], { concurrency: 2 })
+    assert.deepEqual([yield* start(notes()), yield* count], ["ready", 1])
+  },
+  { ...onDisk, collections: [notes()] }
+)
+
+test(
+  "[DB21] that expiry applies again if its node was only late",
+  function* (cloud) {
+    const { start, stored } = toolsFor(cloud)
+    const canary = cloud.start(7402, { collections: [notes({ expires: "until" })], voter: false })
+    yield* Effect.all([(yield* canary).crash, cloud.nodes[0]!.crash], { concurrency: 2 })
+    yield* Effect.all([start(notes()), Effect.delay(canary, "3 seconds")], { concurrency: 2 })
+    assert.equal((yield* stored).expires, "until")
+  },
+  { ...onDisk, collections: [notes()] }
+)
+
+test(
+  "[DB21] a leader that has just started also suspends it when the only node of that release stops",
+  function* (cloud) {
+    const { add, count, start } = toolsFor(cloud)
+    yield* start(notes())
+    const canary = cloud.start(7402, { collections: [notes({ expires: "until" })], voter: false })
+    yield* (yield* canary).stop
+    yield* Effect.delay(add({ code: "a", until: date(1) }), "1 second")
+    assert.equal(yield* count, 1)
+  },
+  { ...onDisk, collections: [notes()] }
+)
 
 test(
   "[DB21] a start waits for other nodes only if it would remove a restriction",

@@ -1,8 +1,10 @@
 /** Retires the recorded releases that no running node declares any more (DB21). */
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
+import type { State } from "@distri/store/state/State"
 import type { Any } from "../../../database/collection/Collection.ts"
 import { isLogFault } from "../../../log/leaderTask.ts"
+import { ReplicatedLog } from "../../../log/ReplicatedLog.ts"
 import { ListDeclarations } from "../../DeclarationServices.ts"
 import * as RunningNodes from "../runningNodes.ts"
 import {
@@ -25,6 +27,7 @@ export const make = Effect.fnUntraced(function* (
   const { host } = node
   const ownIds = definitions.map((each) => identify(each).id)
   const hasDecided = Latch.makeUnsafe()
+  const { leads } = yield* ReplicatedLog
   const mayMissNodes = yield* RunningNodes.makeMayMissNodes(host, false)
   const survey = yield* RunningNodes.makeSurvey(host.node, (call) =>
     RunningNodes.ifNotOffered(call(ListDeclarations, undefined), [unrecordedId])
@@ -42,54 +45,69 @@ export const make = Effect.fnUntraced(function* (
     if (!definitions.some(isInTransition)) return true
     // Before the survey: a node that it misses has started later, and records its release again.
     const state = yield* host.latest
-    const isUnsure = yield* mayMissNodes
+    const [isUnsure, isLeader] = [yield* mayMissNodes, yield* leads]
     const { isComplete, voices } = yield* survey
     const isSilent = voices.some(({ isLeaving, reply }) => !isLeaving && reply === undefined)
     const running = new Set([...ownIds, ...voices.flatMap(({ reply }) => reply ?? [])])
     const earlier = absentSinceMs
     absentSinceMs = new Map()
+    let isDecided = true
     for (const definition of definitions.filter(isInTransition)) {
       // The others have taken this node for stopped.
       if (!isAdmitted(state, definition)) yield* Release.record(host, definition, true)
-      const ids = releasesIn(state, definition).map(({ id }) => id)
+      const releases = releasesIn(state, definition)
+      const ids = releases.map(({ id }) => id)
+      const isLater = (id: string) => ids.indexOf(id) > ids.indexOf(identify(definition).id)
       const absent = isSilent ? [] : ids.filter((id) => !running.has(id))
-      // If only the record changes, a node that the survey has missed just records its release again.
-      if (absent.length > 0 && isUnsure && Release.wouldChange(node, state, definition, absent))
-        return false
-      const retired = absent.filter((id) => {
+      const isEarly = isUnsure && wouldLose(node, state, definition, absent)
+      isDecided &&= !isEarly
+      const retired = (isEarly ? [] : absent).filter((id) => {
         const sinceMs = earlier.get(id) ?? host.elapsedMs()
-        const isLater = ids.indexOf(id) > ids.indexOf(identify(definition).id)
-        const waits = isLater && Latch.isOpen(hasDecided) && host.elapsedMs() - sinceMs < restartMs
+        const waits =
+          isLater(id) && Latch.isOpen(hasDecided) && host.elapsedMs() - sinceMs < restartMs
         if (waits) absentSinceMs.set(id, sinceMs)
         return !waits
       })
-      const remaining = releasesIn(state, definition).filter(({ id }) => !retired.includes(id))
-      // A node that does not answer may have stopped, and what its expiry deletes is lost.
+      const remaining = releases.filter(({ id }) => !retired.includes(id))
+      // A node that does not answer may have stopped, and what its expiry deletes is lost. A follower that has just
+      // started leaves that to the others, but a leader that has just started may be the only one to notice.
       const follow = (release: Recorded) => {
-        if (!running.has(release.id))
-          return isUnsure ? Effect.void : Release.pause(node, definition, release)
-        return release.isPaused ? Release.resume(node, definition, release) : Effect.void
+        if (running.has(release.id))
+          return release.isPaused ? Release.resume(node, definition, release) : Effect.void
+        const pauses = !isUnsure || (isLeader && isLater(release.id))
+        return pauses ? Release.pause(node, definition, release) : Effect.void
       }
-      yield* Release.retire(node, definition, retired).pipe(
+      yield* (isEarly ? Effect.void : Release.retire(node, definition, retired)).pipe(
         Effect.andThen(Effect.forEach(remaining, follow)),
         Effect.catchIf((error) => !isLogFault(error), logKept(definition))
       )
     }
+    if (!isDecided) return false
     hasDecided.openUnsafe()
     return isComplete && absentSinceMs.size === 0
   })
 
-  const watch = Effect.gen(function* () {
-    const hasChanged = Latch.makeUnsafe()
-    yield* RunningNodes.onChange(hasChanged)
-    for (;;) {
-      hasChanged.closeUnsafe()
-      const isSettled = yield* Effect.orElseSucceed(decide, () => false)
-      if (isSettled) hasDecided.openUnsafe()
-      yield* isSettled ? hasChanged.await : Effect.timeoutOption(hasChanged.await, "500 millis")
-    }
-  })
-  return { hasDecided, watch }
+  return { hasDecided, watch: watchNodes(decide, hasDecided) }
+})
+
+/** If only the record changes, a node that the survey has missed just records its release again. */
+const wouldLose = (node: Release.Node, state: State, definition: Any, absent: Array<string>) =>
+  absent.length > 0 &&
+  (releasesIn(state, definition).some(({ id, isPaused }) => isPaused && absent.includes(id)) ||
+    Release.wouldChange(node, state, definition, absent))
+
+const watchNodes = Effect.fnUntraced(function* <E, R>(
+  decide: Effect.Effect<boolean, E, R>,
+  hasDecided: Latch.Latch
+) {
+  const hasChanged = Latch.makeUnsafe()
+  yield* RunningNodes.onChange(hasChanged)
+  for (;;) {
+    hasChanged.closeUnsafe()
+    const isSettled = yield* Effect.orElseSucceed(decide, () => false)
+    if (isSettled) hasDecided.openUnsafe()
+    yield* isSettled ? hasChanged.await : Effect.timeoutOption(hasChanged.await, "500 millis")
+  }
 })
 
 const logKept =
