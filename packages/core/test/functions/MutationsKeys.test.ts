@@ -91,6 +91,8 @@ simulated("[FN32] a key is not reused for `null` in the place of `undefined`", (
       const results = yield* Effect.forEach([first, other, first], (each) => edit(each, `${first}`))
       assert.deepEqual(results, [first, "InvalidPayload", first])
     }
+    const { message } = yield* Effect.flip(call(Edit, {}, { idempotencyKey: "null" }))
+    assert.match(message, /did not run.*retry on that release.*new key only for another call/)
   }).pipe(Effect.provide(Base))
 )
 
