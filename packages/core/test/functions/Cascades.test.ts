@@ -1,7 +1,8 @@
 /** Cascades beside other writes, and those that no mutation begins. */
 import { assert } from "@effect/vitest"
-import { DateTime, Effect, Layer, Schedule, Schema, Stream } from "effect"
+import { DateTime, Effect, Layer, Result, Schedule, Schema, Stream } from "effect"
 import type { State } from "@distri/store/state/State"
+import { LogIndex } from "@distri/store/value/LogIndex"
 import { long, onPostgres } from "../../../harness/tags.ts"
 import { address, Services, startClient } from "../../../harness/cloud.ts"
 import { RawDatabase } from "../../src/database/node/RawDatabase.ts"
@@ -9,6 +10,8 @@ import * as Host from "../../src/functions/Host.ts"
 import * as Gate from "../../src/functions/references/gate.ts"
 import { Notices } from "../../src/functions/references/notices.ts"
 import { bulkLoad, CloudNode, Collection, db } from "../../src/index.ts"
+import type { CollectionClient } from "../../src/database/collection/CollectionClient.ts"
+import type { Documents } from "../../src/database/protocol/Documents.ts"
 import { ReplicatedLog } from "../../src/log/ReplicatedLog.ts"
 import { bodyOf, type Cloud, look, once, Run } from "./mutations.ts"
 import {
@@ -23,6 +26,7 @@ import {
   type Step,
   storedIds,
   test,
+  Tickets,
   tickets,
   untilSwept
 } from "./referring.ts"
@@ -152,6 +156,62 @@ test("[RF9] a reused id inherits nothing, however soon", function* (cloud) {
   assert.equal(yield* storedIds(cloud, "orgs"), "a,b")
   assert.notInclude(cloud.takeLog(), "was added again")
 })
+
+const [upsert, ticket] = [{ upsert: true } as const, { _id: "ta", org: "b" }]
+const zero = LogIndex.make(0)
+type Direct = Pick<
+  CollectionClient<typeof Tickets.document, never>,
+  "add" | "operations" | "replace"
+>
+
+type Reuse = (it: Direct, all: Documents) => Effect.Effect<unknown, Error>
+
+const reuses: ReadonlyArray<readonly [string, RegExp, Reuse]> = [
+  ["an add", /DuplicateKey/, (it) => it.add(ticket)],
+  ["an upsert", /was deleted/, (it) => it.replace(ticket, upsert)],
+  ["an upsert at revision 0", /Revision/, (it) => it.replace(ticket, { ...upsert, ifRev: zero })],
+  [
+    "an upsert by filter",
+    /was deleted/,
+    (_, { execute }) =>
+      execute({
+        _tag: "UpdateDocuments",
+        collection: "tickets",
+        filter: { _id: "ta" },
+        replace: ticket,
+        ...upsert
+      })
+  ],
+  [
+    "a batch",
+    /and retry/,
+    (it, { execute }) =>
+      Effect.flatMap(it.operations.replace(ticket, upsert), (each) =>
+        execute({ _tag: "Batch", operations: [each] })
+      )
+  ]
+]
+
+for (const [name, refusal, reuse] of reuses)
+  test(`[RF9] ${name} that a delete overtakes inherits nothing`, function* (cloud) {
+    yield* fill(cloud)
+    const options = { listen: address(7402), seeds: [address(7401)], collections }
+    const node = yield* Layer.build(CloudNode.layer(Services, options))
+    const { documents } = yield* Effect.provide(RawDatabase, node)
+    const host = yield* Effect.provide(Host.make("overtaken"), node)
+    const gate = yield* Effect.provideService(Gate.make(host), ReplicatedLog, {} as never)
+    const remove = yield* once(run(cloud, later(tickets.delete("ta"))))
+    host.installCascadeGate!({
+      ...gate,
+      run: (batch, next) =>
+        gate.run(batch, (checked) => Effect.andThen(remove, () => next(checked)))
+    })
+    const outcome = yield* Effect.result(reuse(Collection.over(documents, Tickets), documents))
+    yield* remove
+    yield* becomes(cloud, "comments", "cb")
+    assert.match(String(Result.merge(outcome)), refusal)
+    assert.equal(yield* storedIds(cloud, "tickets"), "tb")
+  })
 
 onPostgres(test)("[RF9] an id is taken until its cascade has ended", function* (cloud) {
   yield* fill(cloud)

@@ -36,9 +36,10 @@ import type { Host } from "../Host.ts"
 import { isFault } from "../internal/isFault.ts"
 import { noCorrection, scan, type Source, sourceOf } from "../stored/scan.ts"
 import { goneWith, hasDependents } from "./edges.ts"
-import { type Notice, Notices, noticesOf, settle, store } from "./notices.ts"
+import { type Notice, noticesOf, settle, store } from "./notices.ts"
 import { addedIn, findTaken, whyTaken } from "./reuse.ts"
-import { type Gone, keptIn, merge } from "./storage.ts"
+import { type Gone, merge } from "./storage.ts"
+import * as Upserts from "./upserts.ts"
 
 /** `ExpireDocuments` also removes what expires on its way to the log. */
 const expiryMarginMs = 2000
@@ -74,7 +75,9 @@ export const make = Effect.fnUntraced(function* (
       const mayFollow = results.some((each) => Result.isFailure(each) && isFault(each.failure))
       if (notices.length > 0 && !mayFollow)
         yield* Effect.timeoutOption(settleAll(host, notices), leftMs() / 2)
-      return results
+      return results.map((each, at) =>
+        Upserts.explain(batch.proposals[at]!.command.operation, each)
+      )
     }),
     expiring: Effect.fnUntraced(function* (expire) {
       // A node may lead while it still applies its log, and then has not seen all parents.
@@ -103,10 +106,9 @@ const settleAll = (host: Host, notices: ReadonlyArray<Notice>) =>
     { concurrency: 8 }
   )
 
-/** Whether it may remove a parent, or reuse the id of one. Without `hasCascades`, only an expired id can be taken. */
-const concerns = (gate: Gate, operation: Operation, hasCascades = true): boolean => {
-  if (operation._tag === "Batch")
-    return operation.operations.some((each) => concerns(gate, each, hasCascades))
+/** Whether it may remove a parent, or reuse the id of one. */
+const concerns = (gate: Gate, operation: Operation): boolean => {
+  if (operation._tag === "Batch") return operation.operations.some((each) => concerns(gate, each))
   if (!("collection" in operation) || !gate.parents.has(operation.collection)) return false
   const { _tag, collection } = operation
   if (_tag === "DeleteDocument" || _tag === "DeleteDocuments") return true
@@ -114,7 +116,7 @@ const concerns = (gate: Gate, operation: Operation, hasCascades = true): boolean
     return false
   const namesId = _tag === "AddDocument" ? "_id" in operation.document : operation.upsert === true
   const stored = Tree.get(gate.host.current().collections, collection)
-  if (stored?.options.expires === undefined) return namesId && hasCascades
+  if (stored?.options.expires === undefined) return namesId
   // A write removes an expired document whose unique key or room it needs.
   const { bytesMax, documentsMax } = stored.options
   return (
@@ -137,7 +139,6 @@ const planFor = Effect.fnUntraced(function* (gate: Gate, { proposals, timeout }:
   const { host } = gate
   const current = host.current()
   let state = { ...current, time: LogTime.make(Math.max(current.time, host.nowMs())) }
-  let hasCascades = (keptIn(state) ?? keptIn(state, Notices.collection)) !== undefined
   const gone: Record<Notice["kind"], Array<Gone>> = { delete: [], swap: [], unknown: [] }
   let mayWait = false
   const checked = yield* Effect.forEach(
@@ -147,16 +148,18 @@ const planFor = Effect.fnUntraced(function* (gate: Gate, { proposals, timeout }:
       WriteError
     > {
       const { command } = proposal
-      if (!concerns(gate, command.operation, hasCascades)) return Result.succeed(proposal)
-      const { after, error, isLasting, removed } = yield* foresee(gate, state, command, gone.delete)
+      if (!concerns(gate, command.operation)) return Result.succeed(proposal)
+      const source = sourceOf(host, state)
+      const updated = yield* Upserts.parentsOf(source, gate.parents, command.operation)
+      const outcome = yield* foresee(gate, state, command, gone.delete, updated.length > 0)
+      const { after, error, isLasting, removed } = outcome
       if (error !== undefined && !(yield* wasApplied(gate, command))) {
         mayWait ||= !isLasting
         return Result.fail(error)
       }
       for (const [kind, each] of removed) gone[kind].push(each)
       state = after
-      hasCascades ||= removed.length > 0
-      return Result.succeed(proposal)
+      return Upserts.withoutReuse(proposal, updated, state.language)
     })
   )
   const notices = (["delete", "swap", "unknown"] as const).flatMap((kind) =>
@@ -170,7 +173,8 @@ const foresee = Effect.fnUntraced(function* (
   { host, parents }: Gate,
   state: State,
   command: Command,
-  earlier: ReadonlyArray<Gone>
+  earlier: ReadonlyArray<Gone>,
+  upsertsParent: boolean
 ) {
   const source = sourceOf(host, state)
   const { draft, result } = yield* source.run(() => {
@@ -179,8 +183,12 @@ const foresee = Effect.fnUntraced(function* (
     return Work.andThen(work, (outcome) => ({ draft: own, result: outcome }))
   })
   const removed: Array<readonly [Notice["kind"], Gone]> = []
-  if (result._tag !== "Written")
-    return { after: state, removed, isLasting: true, error: yield* earlyRefusal(source, result) }
+  if (result._tag !== "Written") {
+    // In the log it could succeed, should that parent be deleted or expire on the way.
+    const isEarly = upsertsParent || (yield* addsParent(source, result))
+    const error = isEarly ? Result.merge(reject(result)) : undefined
+    return { after: state, removed, isLasting: true, error }
+  }
   const { changes, state: after } = draft
   const kind = kindOf(command)
   let [issue, isLasting] = ["", false]
@@ -211,13 +219,12 @@ const foresee = Effect.fnUntraced(function* (
   return { after, removed, isLasting, error: issue ? new ConditionFailed({ issue }) : undefined }
 })
 
-/** An add under the id of a parent fails here. In the log it could succeed, should that parent expire on the way. */
-const earlyRefusal = Effect.fnUntraced(function* (source: Source, refused: Refused) {
+const addsParent = (source: Source, refused: Refused) => {
   const reason = refused._tag === "BatchRefused" ? refused.reason : refused
-  if (reason._tag !== "DuplicateKey" || reason.index !== "_id") return undefined
-  const gone = { collection: reason.collection, key: "_id", values: [reason.id] }
-  return (yield* hasDependents(source, gone)) ? Result.merge(reject(refused)) : undefined
-})
+  return reason._tag === "DuplicateKey" && reason.index === "_id"
+    ? hasDependents(source, { collection: reason.collection, key: "_id", values: [reason.id] })
+    : Effect.succeed(false)
+}
 
 /** A bulk load has the key only for a swap across batches. Otherwise it shows by the form of its batch. */
 const kindOf = ({ operation, sender }: Command): Notice["kind"] => {

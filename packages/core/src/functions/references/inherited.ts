@@ -1,6 +1,6 @@
 /**
  * Reports a document that has reused an id before the cascade of that id, and so has inherited documents (RF9).
- * `gate.ts` checks a client's write before its append, so a concurrent delete can come in between.
+ * A node that lacks the reference does not check, and `gate.ts` protects only a parent that already has children.
  */
 import * as Effect from "effect/Effect"
 import * as Queue from "effect/Queue"

@@ -224,15 +224,15 @@ const awaitApplied = (
   )
 }
 
-const encode = (
+export const encode = (
   command: Command,
-  replica: Replica
+  replica?: Replica
 ): Work.Work<Result.Result<Uint8Array, WriteError>> => {
   const data = CommandCodec.encode(command)
   // Verify that the bytes decode: an undecodable entry would stop every replica permanently.
   return Work.andThen(decode(data), (parsed) =>
     Result.map(parsed, (decoded) => {
-      replica.cacheDecoded(data, decoded)
+      replica?.cacheDecoded(data, decoded)
       return data
     })
   )
