@@ -58,7 +58,8 @@ it.live("[DB65] the commands add what is missing", () =>
       indexes,
       documentsMax: 9
     })
-    yield* Collection.over(documents, Items).add({ a: "a", b: "b", until: new Date(4e12) })
+    const adding = Collection.over(documents, Items).add({ a: "a", b: "b", until: new Date(4e12) })
+    yield* Effect.flip(adding)
     const commands = missingIndexes!.now().map(({ command }) => command)
     assert.deepStrictEqual(commands, [
       "distri db index items a --name notUnique --unique --drop notUnique",
@@ -69,6 +70,7 @@ it.live("[DB65] the commands add what is missing", () =>
     for (const command of commands)
       yield* succeed(command.replace(/^distri /, "").replaceAll("'", ""))
     assert.isEmpty(missingIndexes!.now())
+    yield* adding
     assert.strictEqual((yield* documents.describe!("items"))?.documentsMax, 9)
     yield* succeed("db index items --expires=")
     assert.hasAllKeys(yield* documents.describe!("items"), ["indexes", "documentsMax"])

@@ -109,8 +109,7 @@ export const layerStats = Layer.mergeAll(
       const { mayCall } = (yield* readers).server
       const { missingIndexes } = yield* Database
       if (!missingIndexes || !maySeeCollections(mayCall, yield* currentCaller)) return []
-      if (declared !== undefined) yield* missingIndexes.report(declared)
-      return missingIndexes.confirmed()
+      return declared ? yield* missingIndexes.report(declared) : missingIndexes.confirmed()
     })
   ),
   IndexStats.toLayer(

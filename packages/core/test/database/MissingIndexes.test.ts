@@ -1,6 +1,6 @@
 /** A definition declares an index and an expiry that its collection was created without. */
 import { assert } from "@effect/vitest"
-import { Context, Effect, Layer, Logger, Schema, Stream } from "effect"
+import { Cause, Context, DateTime, Effect, Layer, Logger, Schema, Stream } from "effect"
 import { RpcGroup } from "effect/rpc"
 import { MissingIndexes } from "../../src/database/protocol/MissingIndexes.ts"
 import {
@@ -65,23 +65,17 @@ const uses: Record<string, (cloud: Cloud) => Effect.Effect<unknown, unknown>> = 
   "a query": ({ client }) => Effect.flip(client.call(Read, undefined)),
   "a mutation": ({ client }) => Effect.flip(client.call(Write, undefined)),
   "a handler's client": ({ client }) => client.call(Plain, undefined),
-  Database: ({ database }) => Collection.over(database.documents, Items).get("a"),
-  "a node's transaction": ({ database }) =>
-    database.transaction((tx) => tx.collection(Items).count()),
-  "a client": ({ client }) => client.collection(Items).get("a"),
-  "a client's watch": ({ client }) => Stream.runHead(client.collection(Items).watch()),
-  "a client's transaction": ({ client }) => client.transaction((tx) => tx.collection(Items).count())
+  Database: ({ database }) => Effect.flip(Collection.over(database.documents, Items).get("a")),
+  "a client": ({ client }) => Effect.flip(client.collection(Items).get("a")),
+  "a client's watch": ({ client }) => Effect.flip(Stream.runHead(client.collection(Items).watch()))
 }
 
 for (const [name, use] of Object.entries(uses))
   simulated(`[DB65] what ${name} misses is logged once, and listed until it is there`, () =>
     Effect.gen(function* () {
       const cloud = yield* start()
-      const ofClient: Array<string> = []
-      const useNow = Effect.provide(use(cloud), logInto(ofClient))
-      yield* Effect.andThen(useNow, useNow)
+      yield* Effect.andThen(use(cloud), use(cloud))
       assert.lengthOf(yield* cloud.listed, 2)
-      assert.deepStrictEqual(ofClient, name.startsWith("a client") ? warnings : [])
       assert.deepStrictEqual(cloud.ofNode, warnings)
       yield* cloud.client.collection(Items).alter
       assert.isEmpty(yield* cloud.listed)
@@ -103,9 +97,50 @@ simulated("[DB88] db refuses an unlisted collection that lacks a restriction", (
   }).pipe(Effect.provide(Base))
 )
 
+const until = DateTime.toDate(DateTime.makeUnsafe(8e12))
+const item = (_id: string) => ({ _id, code: _id, until })
+
+const outcomeOf = (use: Effect.Effect<unknown, unknown>) =>
+  Effect.matchCause(use, {
+    onSuccess: () => "done",
+    onFailure: (cause) => /lacks the (\w+).*distri db index/.exec(Cause.pretty(cause))?.[1]
+  })
+
+for (const side of ["client", "database"] as const)
+  simulated(`[DB88] a ${side} refuses an unlisted collection that lacks a restriction`, () =>
+    Effect.gen(function* () {
+      const cloud = yield* start()
+      const { documents, transaction } = cloud[side] as Cloud["client"]
+      const items = Collection.over(documents, Items)
+      const alter = (stored: {}) =>
+        documents.execute({ _tag: "AlterCollection", collection: "items", ...stored })
+      const writes = Effect.forEach(
+        [
+          items.add(item("a")),
+          items.updateAll({}, { set: { until } }),
+          items.operations.add(item("b")),
+          transaction((tx) => tx.collection(Items).add(item("c")))
+        ],
+        outcomeOf
+      )
+      const others = Effect.forEach([items.count(), items.deleteAll({})], outcomeOf)
+      yield* documents.execute({ _tag: "DeleteCollection", collection: "items" })
+      assert.equal((yield* Effect.flip(items.add(item("a"))))._tag, "CollectionNotFound")
+      yield* documents.execute({ _tag: "CreateCollection", collection: "items", indexes })
+      assert.deepEqual([...(yield* writes), ...(yield* others)], Array(6).fill("expiry"))
+      yield* alter({ expires: "until" })
+      assert.deepEqual(yield* writes, Array(4).fill("unique"))
+      assert.equal(yield* documents.count("items"), 0)
+      assert.deepEqual(yield* others, ["done", "done"])
+      yield* items.create
+      assert.deepEqual(yield* writes, Array(4).fill("done"))
+    }).pipe(Effect.provide(Base))
+  )
+
 simulated("[DB65] a node misses what is dropped from its collections", () =>
   Effect.gen(function* () {
-    const { listed, ofNode } = yield* start({ collections: [Items] })
+    const { client, listed, ofNode } = yield* start({ collections: [Items] })
+    assert.equal(yield* client.collection(Items).count(), 0, "a listed collection is not refused")
     assert.lengthOf(yield* listed, 2)
     assert.deepStrictEqual(ofNode, warnings)
   }).pipe(Effect.provide(Base))
@@ -125,13 +160,12 @@ long(simulated)("[DB65] nothing is missed while a build runs, and again once it 
       document: { code: "a", text: "x".repeat(99_000) }
     })
     yield* execute({ _tag: "CreateIndex", collection, index: indexes[0], background: true })
-    const ofClient: Array<string> = []
-    const use = Effect.provide(client.collection(Items).count(), logInto(ofClient))
+    const use = Effect.flip(client.collection(Items).count())
     yield* Effect.andThen(use, Effect.flip(client.call(Read, undefined)))
-    assert.deepStrictEqual([yield* listed, ofNode, ofClient], [[], [], []])
+    assert.deepStrictEqual([yield* listed, ofNode], [[], []])
     yield* execute({ _tag: "AlterCollection", collection })
     for (let round = 0; round < 2; round++) yield* Effect.delay(use, "1 minute")
     assert.lengthOf(yield* listed, 2)
-    assert.deepStrictEqual([ofNode, ofClient], [warnings, warnings])
+    assert.deepStrictEqual(ofNode, warnings)
   }).pipe(Effect.provide(Base))
 )

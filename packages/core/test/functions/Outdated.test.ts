@@ -234,6 +234,12 @@ for (const [kind, count, options, usual, last, filter] of [
     assert.include((yield* Effect.flip(counting)).message, `run "distri migrate"`)
     yield* Stream.runDrain(things.migrate)
     assert.equal(yield* counting, 1)
+    yield* store(cloud, Things, [{ _id: "zz", ...last }])
+    const inTransaction = cloud.client.transaction((tx) => tx.collection(Things).count(filter))
+    for (const again of [counting, inTransaction] as Array<Effect.Effect<number, Error>>)
+      assert.include((yield* Effect.flip(again)).message, `run "distri migrate"`)
+    yield* Stream.runDrain(things.migrate)
+    assert.equal(yield* counting, 2)
   })
 
 onPostgres(test)(

@@ -12,7 +12,7 @@ import * as Stream from "effect/Stream"
 import type { Home } from "../../cloud/internal/handlerClient.ts"
 import { outside } from "../../database/caller/internal/gated.ts"
 import * as Collection from "../../database/collection/Collection.ts"
-import { onUseOf, withOnUse } from "../../database/collection/internal/uses.ts"
+import { homeOf, withHome } from "../../database/collection/internal/uses.ts"
 import { ConnectionPool } from "../../nodes/ConnectionPool.ts"
 import { NodeTable } from "../../nodes/NodeTable.ts"
 import { Placement, PreferredNode } from "../../nodes/Placement.ts"
@@ -129,9 +129,14 @@ export const deferred = (client: Effect.Effect<FullClient>): FullClient => {
     watch: stream(({ documents }) => documents.watch),
     live: stream(({ documents }) => documents.live)
   }
-  const documents = withOnUse(methods, (definition) =>
-    Effect.flatMap(client, (ready) => onUseOf(ready.documents)?.(definition) ?? Effect.void)
-  )
+  const documents = withHome(methods, {
+    onUse: (...args) =>
+      Effect.flatMap(
+        client,
+        (ready) => homeOf(ready.documents)?.onUse(...args) ?? Effect.undefined
+      ),
+    scan: effect(({ documents }) => homeOf(documents)!.scan)
+  })
   return {
     call: effect(({ call }) => call),
     upload: effect(({ upload }) => upload),

@@ -2,8 +2,9 @@
 import * as Effect from "effect/Effect"
 import * as Collection from "../../database/collection/Collection.ts"
 import { checkedDocuments } from "../../database/collection/internal/checkedDocuments.ts"
+import { makeScan } from "../../database/collection/internal/outdatedReads.ts"
 import { withPin } from "../../database/collection/internal/pin.ts"
-import { usingInTransactions, withOnUse } from "../../database/collection/internal/uses.ts"
+import { usingInTransactions, withHome } from "../../database/collection/internal/uses.ts"
 import { guardReads } from "../../database/caller/internal/isolation.ts"
 import * as LiveQuery from "../../database/caller/internal/liveQuery.ts"
 import * as Pacer from "../../database/caller/internal/pacer.ts"
@@ -31,7 +32,7 @@ export const makeDatabase: MakeOthers<DatabaseMembers> = Effect.fnUntraced(funct
   const pin = yield* makePin
   const { read } = remoteDocuments
   const openChanges = RemoteWatch.openChanges(call, table)
-  const onUse = yield* makeOnUse(call, remoteDocuments)
+  const home = { onUse: yield* makeOnUse(call), scan: makeScan<CallError>(read, openChanges) }
   const traced = tracedDocuments(
     checkedDocuments(
       guardReads<CallError>({
@@ -44,12 +45,12 @@ export const makeDatabase: MakeOthers<DatabaseMembers> = Effect.fnUntraced(funct
       })
     )
   )
-  const documents = withPin(withOnUse(traced, onUse), pin)
+  const documents = withPin(withHome(traced, home), pin)
   return {
     documents,
     transaction: usingInTransactions<CallError>(
       (body, options) => pin(transaction(body, options)),
-      onUse
+      home
     ),
     collection: (collection) => Collection.over(documents, collection)
   } satisfies DatabaseMembers

@@ -16,14 +16,18 @@ import {
   type WatchError
 } from "../../database/protocol/DatabaseError.ts"
 import type { Documents, WatchSpec } from "../../database/protocol/Documents.ts"
-import type { OpenChanges } from "../../database/caller/internal/liveQuery.ts"
 import {
   graceMsOf,
   makeToEvents,
   progressMs,
   startWatch
 } from "../../database/caller/internal/watchStart.ts"
-import { waitMaxMs, type WatchPoll, type WatchReply } from "../../database/protocol/WatchPoll.ts"
+import {
+  type OpenChanges,
+  waitMaxMs,
+  type WatchPoll,
+  type WatchReply
+} from "../../database/protocol/WatchPoll.ts"
 import { Unavailable } from "../../log/requestErrors.ts"
 import { Watch } from "../../database/protocol/WatchService.ts"
 import * as Address from "../../transport/Address.ts"

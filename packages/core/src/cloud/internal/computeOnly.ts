@@ -8,6 +8,7 @@ import * as Effect from "effect/Effect"
 import { memoize } from "effect/Function"
 import * as Schema from "effect/Schema"
 import { DatabaseServices, DescribeCollection } from "../../database/node/DatabaseServices.ts"
+import { MissingIndexes } from "../../database/protocol/MissingIndexes.ts"
 import { languageOfService } from "../../database/protocol/numberedServices.ts"
 import * as Language from "@distri/store/command/Language"
 import * as Service from "../../rpc/Service.ts"
@@ -55,7 +56,9 @@ export const unreportedServices = (options: Options): ReadonlySet<string> => {
   if (options.voter !== false) return new Set()
   const edits = [...editServices, ...bulkEditServices, ...restoreServices].map(({ _tag }) => _tag)
   if (collectionsOf(options).length > 0) return new Set(edits)
-  const ofDatabase = defersAccess(options) ? [...DatabaseServices.requests.keys()] : []
+  const ofDatabase = defersAccess(options)
+    ? [...DatabaseServices.requests.keys(), MissingIndexes._tag]
+    : []
   return new Set([...edits, GateService._tag, ...ofDatabase.filter((name) => !showsRelease(name))])
 }
 

@@ -42,7 +42,8 @@ import * as BuildSteps from "./internal/buildSteps.ts"
 import * as Changes from "./internal/changes.ts"
 import { copying } from "./internal/copies.ts"
 import { checkedDocuments } from "../collection/internal/checkedDocuments.ts"
-import { usingInTransactions, withOnUse } from "../collection/internal/uses.ts"
+import { makeScan } from "../collection/internal/outdatedReads.ts"
+import { usingInTransactions, withHome } from "../collection/internal/uses.ts"
 import { buildStatuses, collectionInfos, describeCollection } from "./internal/descriptions.ts"
 import * as Expiry from "./internal/expiry.ts"
 import { followRevisions } from "./internal/followRevisions.ts"
@@ -53,6 +54,7 @@ import * as LiveQuery from "../caller/internal/liveQuery.ts"
 import { limitsOf, type Usage, usageOf } from "./internal/limits.ts"
 import { makeHost } from "./internal/makeHost.ts"
 import * as MissingIndexes from "./internal/missingIndexes.ts"
+import { CurrentReferences } from "./internal/references.ts"
 import { CloudCapacity, OtherNodes } from "./internal/otherNodes.ts"
 import * as Pacer from "../caller/internal/pacer.ts"
 import * as Reads from "./internal/reads.ts"
@@ -299,7 +301,7 @@ const startParts = Effect.fnUntraced(function* (options: Options) {
   const watches = yield* Watch.make({ ...reads, changes, replica, home, external })
   yield* Effect.forkScoped(logSnapshots.makeRoomWhenFull(replica.state))
   yield* Effect.forkScoped(logSnapshots.writeWhenRequested(replica.state))
-  const missingIndexes = MissingIndexes.make(replica, reads)
+  const missingIndexes = MissingIndexes.make(replica, reads, yield* CurrentReferences)
   const sweepSnapshots = Effect.map(Clock.currentTimeMillis, transactionSnapshots.sweep)
   const { check, fullness } = yield* makeMonitor(replica.current, limits, external !== undefined)
   const eachSecond = Effect.all([reads.sweep, sweepSnapshots, check, missingIndexes.check])
@@ -361,9 +363,11 @@ const make = Effect.fnUntraced(function* (options: Options) {
     reads,
     memoryBudgets(options.memory?.heapBytes).groups
   )
+  const openChanges = Watch.localChanges(watches.poll)
+  const home = { onUse: missingIndexes.onDirectUse, scan: makeScan<never>(reads.read, openChanges) }
 
   return Database.of({
-    documents: withOnUse(
+    documents: withHome(
       checkedDocuments<never>(
         guardReads<never>({
           execute,
@@ -375,13 +379,13 @@ const make = Effect.fnUntraced(function* (options: Options) {
             Effect.flatMap(reads.stateFor(readOptions), describeCollection(name)),
           builds: (readOptions = {}) => Effect.map(reads.stateFor(readOptions), buildStatuses),
           ...aggregations,
-          live: LiveQuery.make({ ...reads, openChanges: Watch.localChanges(watches.poll) }),
+          live: LiveQuery.make({ ...reads, openChanges }),
           watch: watches.watch
         })
       ),
-      missingIndexes.onUse
+      home
     ),
-    transaction: usingInTransactions(transaction, missingIndexes.onUse),
+    transaction: usingInTransactions(transaction, home),
     missingIndexes,
     host: yield* makeHost(parts, groupAt, reserve),
     ...transactionHost,

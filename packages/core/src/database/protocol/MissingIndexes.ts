@@ -20,14 +20,17 @@ export const MissingIndex = Schema.Struct({
   /** Such as `the unique index "email"`. */
   what: Schema.String,
   /** The command that adds it. */
-  command: Schema.String
+  command: Schema.String,
+  /** The uses that fail without it (DB88). */
+  refuses: Schema.optionalKey(Schema.Literals(["all", "adding"]))
 })
 /** @category models */
 export type MissingIndex = typeof MissingIndex.Type
 
 /**
- * Lists what a node misses. A client that misses something sends its definition as `declared`. A caller that
- * may not read the database gets an empty list, and is not heard.
+ * Lists what a node misses. For a client's definition, `declared`, it lists the unique indexes and the expiry that an
+ * unlisted collection lacks, and without `refuses` if that does not exist. A caller that may not read the database
+ * gets an empty list, and is not heard.
  *
  * @category services
  */
@@ -72,3 +75,15 @@ const quoted = (word: string) =>
 
 export const describeMissing = ({ collection, command, what }: MissingIndex): string =>
   `"${collection}" lacks ${what} of its definition. To add it, run: ${command}`
+
+export const restrictionsOf = ({ collection, expires, indexes }: Declared): Declared => ({
+  collection,
+  indexes: indexes.filter(({ unique }) => unique),
+  ...(expires !== undefined && { expires })
+})
+
+/** Why a use is refused, if it is. `mayAdd`: it adds or updates documents. */
+export const refusalIn = (lacking: ReadonlyArray<MissingIndex>, mayAdd: boolean) => {
+  const missing = lacking.find(({ refuses }) => refuses === "all" || (refuses && mayAdd))
+  return missing && `${describeMissing(missing)}\nOr list "${missing.collection}" in collections`
+}

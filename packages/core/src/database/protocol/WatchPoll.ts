@@ -5,10 +5,13 @@
  * The node keeps no state between polls. So the next poll may go to any node, and a watcher that stops
  * polling uses no resources.
  */
+import type * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import { FieldsSchema, FilterSchema } from "@distri/store/command/Command"
 import { pageMax } from "@distri/store/command/Limits"
+import type { Query } from "@distri/store/query/Query"
 import { LogIndex } from "@distri/store/value/LogIndex"
+import type { WatchError } from "./DatabaseError.ts"
 import { ResumeToken } from "./Documents.ts"
 
 /**
@@ -78,3 +81,14 @@ export const WatchReply = Schema.Struct({
 })
 /** @category models */
 export type WatchReply = typeof WatchReply.Type
+
+/**
+ * Watches a query's matches for changes after `version`. Each call of the returned function continues after
+ * the previous one. With `wait`, the call waits for a change, but may still return none. It fails once
+ * no node has been in contact with a majority for `graceMs`.
+ */
+export type OpenChanges<E> = (
+  query: Pick<Query, "collection" | "filter">,
+  version: LogIndex,
+  graceMs: number
+) => (wait: boolean) => Effect.Effect<Pick<WatchReply, "events" | "token">, WatchError | E>

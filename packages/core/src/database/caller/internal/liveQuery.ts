@@ -21,7 +21,6 @@ import { LogIndex } from "@distri/store/value/LogIndex"
 import * as Token from "@distri/store/watch/Token"
 import * as Work from "@distri/store/Work"
 import { Unchanged } from "../../collection/internal/unchanged.ts"
-import type { WatchError } from "../../protocol/DatabaseError.ts"
 import type {
   Documents,
   Found,
@@ -30,21 +29,10 @@ import type {
   Queries,
   ReadOptions
 } from "../../protocol/Documents.ts"
-import type { WatchedChange, WatchReply } from "../../protocol/WatchPoll.ts"
+import type { OpenChanges, WatchedChange } from "../../protocol/WatchPoll.ts"
 import type { Pacer } from "./pacer.ts"
 import { refuseRead } from "../../protocol/internal/refusals.ts"
 import { graceMsOf } from "./watchStart.ts"
-
-/**
- * Watches a query's matches for changes after `version`. Each call of the returned function continues after
- * the previous one. With `wait`, the call waits for a change, but may still return none. It fails once
- * no node has been in contact with a majority for `graceMs`.
- */
-export type OpenChanges<E> = (
-  query: Pick<Query, "collection" | "filter">,
-  version: LogIndex,
-  graceMs: number
-) => (wait: boolean) => Effect.Effect<Pick<WatchReply, "events" | "token">, WatchError | E>
 
 export interface Source<E> {
   readonly read: Documents<E>["read"]

@@ -39,7 +39,7 @@ import { refusingTextOrder } from "./textOrder.ts"
 import { markDefaults } from "./transaction/defaults.ts"
 import * as TypedOperations from "./typedOperations.ts"
 import * as TypedQueries from "./typedQueries.ts"
-import { using } from "./uses.ts"
+import { using, usingInBatches } from "./uses.ts"
 import { checkingVectors } from "./vectorFields.ts"
 import { dieWith, failWith, guard, ofAdd, ofCollection, ofOperations } from "./writeOptions.ts"
 
@@ -79,9 +79,10 @@ export const make = <S extends DocumentSchema, E>(
   const client = refusingTextOrder<Client>(definition, {
     ...TypedQueries.make<S, E>(documents, collection, codec, reportUndecodable),
     ...writes,
+    operations: usingInBatches(operations, given, definition),
     ...makeDefinitionChanges(given, definition),
-    // A document may name a missing one already, which must not keep it from being migrated.
-    migrate: migrate(using(given, definition), definition),
+    // Neither a reference to a missing document nor a missing index must keep a document from being migrated.
+    migrate: migrate(given, definition),
     // The cast narrows `Written` to `Added`. Despite `never`, `add` can fail, as `Client` declares.
     add: (document, options) =>
       Effect.flatMap(operations.add(document), (operation) =>

@@ -9,9 +9,11 @@ import { InvalidCommand, InvalidQuery } from "@distri/store/command/Refusal"
 import { compile } from "@distri/store/filter/compile"
 import * as Filter from "@distri/store/filter/Filter"
 import { equals } from "@distri/store/value/Compare"
+import type { LogIndex } from "@distri/store/value/LogIndex"
 import type { Fields } from "@distri/store/value/Value"
 import type { Documents, Found, ReadOptions } from "../../protocol/Documents.ts"
 import { pickDefined } from "../../protocol/internal/pickDefined.ts"
+import type { OpenChanges } from "../../protocol/WatchPoll.ts"
 import { currentForm } from "./upgrades/currentForm.ts"
 import {
   type Difference,
@@ -25,6 +27,7 @@ import {
 } from "./upgrades/differences.ts"
 import type { Any } from "./upgrades/Step.ts"
 import { missing, suppliedBy } from "./upgrades/supplied.ts"
+import { type Home, homeOf } from "./uses.ts"
 
 type Find<E> = (filter: Fields, limit: number) => Effect.Effect<ReadonlyArray<Found>, E>
 
@@ -42,23 +45,55 @@ const testedBy = (request: unknown): Tested => {
   return { filter, paths }
 }
 
-/** How the documents of each collection differed at its last complete scan. */
-const scanned = new WeakMap<Any, Map<string, Difference>>()
+/** Returns a tested field in which any stored document is outdated. */
+export type Scan = (definition: Any, tested: Tested) => Effect.Effect<string | undefined, unknown>
 
-/** Returns a tested field in which any stored document is outdated. A scan is repeated only while there is one. */
+const fieldIn = (tested: Tested, seen: Map<string, Difference>) =>
+  misread(tested, (name) => seen.get(name))[0]
+
+/** Ends at the first document that differs in a tested field. */
 const scanAll = Effect.fnUntraced(function* <E>(definition: Any, tested: Tested, find: Find<E>) {
-  const fieldIn = (seen: Map<string, Difference>) => misread(tested, (name) => seen.get(name))[0]
-  const known = scanned.get(definition)
-  if (known !== undefined && fieldIn(known) === undefined) return undefined
   const seen = new Map<string, Difference>()
-  for (let last = ""; fieldIn(seen) === undefined;) {
+  for (let last = ""; fieldIn(tested, seen) === undefined;) {
     const found = yield* find({ ...suppliedBy(definition)!.outdated, _id: { $gt: last } }, pageMax)
-    if (found.length === 0) return void scanned.set(definition, seen)
+    if (found.length === 0) break
     for (const each of found) note(seen, each.document, yield* currentForm(definition, each))
     last = String(found.at(-1)!.document["_id"])
   }
-  return fieldIn(seen)
+  return seen
 })
+
+/** For one node or client. After a complete scan, it examines only the documents that were written since. */
+export const makeScan = <E>(read: Documents<E>["read"], openChanges: OpenChanges<E>): Scan => {
+  const scanned = new WeakMap<Any, { seen: Map<string, Difference>; version: LogIndex }>()
+  return Effect.fnUntraced(function* (definition, tested) {
+    const { collection } = definition
+    // The caller has just read with its own consistency.
+    const readPage = (filter: Fields, limit: number) =>
+      read({ collection, filter }, { consistency: "session", limit })
+    const { version } = yield* readPage({ _id: "" }, 1)
+    const catchUp = Effect.fnUntraced(function* (seen: Map<string, Difference>, after: LogIndex) {
+      const next = openChanges({ collection, filter: suppliedBy(definition)!.outdated }, after, 0)
+      for (let reached = after; reached <= version;) {
+        const { events } = yield* next(/* wait */ false)
+        for (const { after: document, version: rev } of events)
+          if (document) note(seen, document, yield* currentForm(definition, { document, rev }))
+        reached = events.at(-1)?.version ?? (Infinity as LogIndex)
+      }
+      return fieldIn(tested, seen) === undefined
+    })
+    const known = scanned.get(definition)
+    const isClean =
+      known !== undefined &&
+      (yield* Effect.orElseSucceed(catchUp(known.seen, known.version), () => false))
+    const find: Find<unknown> = (filter, limit) =>
+      Effect.map(readPage(filter, limit), ({ found }) => found)
+    const seen = isClean ? known.seen : yield* scanAll(definition, tested, find)
+    const field = fieldIn(tested, seen)
+    if (field === undefined) scanned.set(definition, { seen, version })
+    return field
+  })
+}
 
 /** The field by which one outdated document makes the result wrong, if it does. */
 const findField = (tested: Tested, stored: Fields, current: Fields, isUpgradedFirst: boolean) => {
@@ -77,7 +112,8 @@ const findField = (tested: Tested, stored: Fields, current: Fields, isUpgradedFi
 export const findIssue = Effect.fnUntraced(function* <E>(
   definition: Any,
   request: object,
-  find: Find<E>
+  find: Find<E>,
+  home: Home | undefined
 ) {
   const [supplied, tested] = [suppliedBy(definition), testedBy(request)]
   if (supplied === undefined || misread(tested, supplied.differences).length === 0) return undefined
@@ -90,7 +126,7 @@ export const findIssue = Effect.fnUntraced(function* <E>(
   const loose = loosen(tested.filter, supplied.differences)
   const findsOnlyOutdated = Object.keys(supplied.outdated).length > 0
   const seen = new Map<string, Difference>()
-  const isHarmless = () => findsOnlyOutdated && misread(tested, (it) => seen.get(it)).length === 0
+  const isHarmless = () => findsOnlyOutdated && fieldIn(tested, seen) === undefined
   for (let [examined, last] = [0, ""]; examined < pageMax;) {
     // A default is the same for all documents, so one example of each suffices.
     const unseen = misread(tested, supplied.differences).filter((field) => !seen.has(field))
@@ -115,7 +151,10 @@ export const findIssue = Effect.fnUntraced(function* <E>(
     last = String(found.at(-1)!.document["_id"])
   }
   const field =
-    misread(tested, (name) => seen.get(name))[0] ?? (yield* scanAll(definition, tested, find))
+    fieldIn(tested, seen) ??
+    (home
+      ? yield* home.scan(definition, tested)
+      : fieldIn(tested, yield* scanAll(definition, tested, find)))
   return field && issueOf(field)
 })
 
@@ -131,9 +170,10 @@ export const refusingOutdated = <E>(documents: Documents<E>, definition: Any): D
         (it) => it.found
       )
     // The request itself meets an error of that read, and reports it in its own terms.
-    const finding = Effect.orElseSucceed(findIssue(definition, request, find), () => undefined)
-    return Effect.flatMap(finding, (issue) =>
-      issue === undefined ? Effect.void : new Refusal({ path: "", issue })
+    const finding = findIssue(definition, request, find, homeOf(documents))
+    return Effect.flatMap(
+      Effect.orElseSucceed(finding, () => undefined),
+      (issue) => (issue === undefined ? Effect.void : new Refusal({ path: "", issue }))
     ) as Effect.Effect<void>
   }
   const { aggregate, count, distinct, execute, live, read, watch } = documents

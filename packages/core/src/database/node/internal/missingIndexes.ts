@@ -6,68 +6,131 @@
  */
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
-import * as Builds from "@distri/store/state/Builds"
 import type { State } from "@distri/store/state/State"
-import * as Tree from "@distri/store/tree/Tree"
 import type { Any } from "../../collection/Collection.ts"
 import { uniqueOnSupplied } from "../../collection/internal/upgrades/supplied.ts"
+import type { OnUse } from "../../collection/internal/uses.ts"
+import type { Description } from "../../protocol/Documents.ts"
 import {
   type Declared,
   declaredBy,
   describeMissing,
   type MissingIndex,
-  missingIn
+  missingIn,
+  refusalIn,
+  restrictionsOf
 } from "../../protocol/MissingIndexes.ts"
+import { prefix } from "../pure/Declarations.ts"
 import type { References } from "./references.ts"
 import { missingBound } from "./bounds.ts"
 import type { Reads } from "./reads.ts"
 import type { Replica } from "./replica.ts"
 import { systemPrefix } from "./systemCollections.ts"
-import { interim } from "./transitions.ts"
+import { interim, storedIn } from "./transitions.ts"
 
 export interface MissingIndexes {
   /** Notes a definition that this process uses. */
   readonly onUse: (definition: Declared) => undefined
-  /** Notes the definition of a client, for ten minutes. A client that still uses it reports it again. */
-  readonly report: (declared: Declared) => Effect.Effect<void>
+  /** Returns what refuses a client's uses. Notes an incomplete definition for ten minutes, until the next report. */
+  readonly report: (declared: Declared) => Effect.Effect<ReadonlyArray<MissingIndex>>
   /** What this node's replica lacks at this moment. */
   readonly now: () => ReadonlyArray<MissingIndex>
   /** Of those, the ones that have lasted, and that the log has named. */
   readonly confirmed: () => ReadonlyArray<MissingIndex>
 }
 
-/** Returns an error if `db` would store duplicates in an unlisted collection, or return expired documents (DB88). */
+/** The nodes are moving an index or the expiry to another field (DB78). */
+const isInterim = (stored: Description, { indexes }: Declared) =>
+  stored.indexes.some(
+    ({ keys, name }) =>
+      name.startsWith(prefix) ||
+      indexes.some(
+        (index) =>
+          index.name === name &&
+          `${keys}` !== `${index.keys}` &&
+          `${keys}`.replaceAll(".$sparse", "") === `${index.keys}`
+      )
+  )
+
+/** With its schemas, a definition tells what is only missing until a migration ends. */
+const neededNow = (stored: Description, definition: Declared): Declared =>
+  "document" in definition
+    ? interim(stored, definition as unknown as Any)
+    : isInterim(stored, definition)
+      ? { collection: definition.collection, indexes: [] }
+      : definition
+
+const none: ReadonlyArray<MissingIndex> = []
+
+/** The restrictions that an unlisted collection lacks (DB88). Without `refuses` if it does not exist. */
+const lackingIn = (
+  state: State,
+  { listed }: References,
+  definition: Declared,
+  isExempt: (index: { readonly name: string }) => boolean = () => false
+): ReadonlyArray<MissingIndex> => {
+  const { collection } = definition
+  if (listed.has(collection) || collection.startsWith(systemPrefix)) return none
+  const stored = storedIn(state, definition as Any)
+  const missing = missingIn(stored ?? { indexes: [] }, restrictionsOf(definition))
+  if (stored === undefined || missing.length === 0) return missing
+  const { indexes, ...expiry } = restrictionsOf(neededNow(stored, definition))
+  const unique = { collection, indexes: indexes.filter((index) => !isExempt(index)) }
+  return [
+    ...missingIn(stored, unique).map((it) => ({ ...it, refuses: "adding" as const })),
+    ...missingIn(stored, { ...expiry, indexes: [] }).map((it) => ({
+      ...it,
+      refuses: "all" as const
+    }))
+  ]
+}
+
+/** Returns an error if `db` would store duplicates in an unlisted collection, or return expired documents. */
 export const findLacking = (
   { current, references }: Pick<Replica, "current"> & { readonly references: References },
   definition: Any,
   mayWrite: boolean
 ): Error | undefined => {
-  const { collection: name } = definition
-  if (references.listed.has(name) || name.startsWith(systemPrefix)) return undefined
-  const collection = Tree.get(current().collections, name)
-  if (collection === undefined) return undefined
-  const { indexes, options } = Builds.definitionOf(collection)
-  const stored = { ...options, indexes }
-  const find = (declared: Declared) => {
-    const { expires } = declared
-    const unique = declared.indexes.filter((index) => mayWrite && index.unique && !isOfDb(index))
-    return missingIn(stored, { collection: name, indexes: unique, ...(expires && { expires }) })[0]
-  }
+  if (references.listed.has(definition.collection)) return undefined
   // `db` enforces these itself (DB70).
   const isOfDb = (index: { readonly name: string }) =>
     uniqueOnSupplied(definition).some((each) => each.name === index.name)
-  const missing = find(definition) && find(interim(stored, definition))
-  return missing && new Error(`${describeMissing(missing)}\nOr list "${name}" in collections`)
+  const issue = refusalIn(lackingIn(current(), references, definition, isOfDb), mayWrite)
+  return issue === undefined ? undefined : new Error(issue)
+}
+
+interface Noted {
+  readonly declared: Declared
+  untilMs: number
+  typed?: Any
+}
+
+/** By command. */
+const findMissing = (state: State, bounded: Iterable<Any>, definitions: Iterable<Noted>) => {
+  const { builds } = state
+  const bounds = [...bounded].flatMap((each) => missingBound(state, each) ?? [])
+  const found = new Map(bounds.map((missing) => [missing.command, missing]))
+  for (const { declared, typed } of definitions) {
+    const stored = storedIn(state, declared as Any)
+    // A mutation creates a missing collection whole. `create` builds one index after the other.
+    const isBuilding = builds.some(
+      (build) => build._tag === "Running" && build.collection === declared.collection
+    )
+    if (stored === undefined || isBuilding) continue
+    for (const missing of missingIn(stored, neededNow(stored, typed ?? declared)))
+      found.set(missing.command, missing)
+  }
+  return found
 }
 
 const reportLifetimeMs = 600_000
 const definitionsMax = 1000
 
 /** `check` must run each second. */
-export const make = ({ current }: Replica, { stateFor }: Reads) => {
+export const make = ({ current }: Replica, { stateFor }: Reads, references: References) => {
   const seen = new WeakSet<Declared>()
   /** By their JSON, because a program may make equal definitions over and over. */
-  const definitions = new Map<string, { declared: Declared; untilMs: number; typed?: Any }>()
+  const definitions = new Map<string, Noted>()
   const bounded = new Map<string, Any>()
   /** By command: what the previous check has found, and what has been logged. */
   let suspected = new Map<string, MissingIndex>()
@@ -81,30 +144,12 @@ export const make = ({ current }: Replica, { stateFor }: Reads) => {
     const known = definitions.get(key)
     if (known !== undefined) known.untilMs = Math.max(known.untilMs, untilMs)
     else if (definitions.size < definitionsMax) definitions.set(key, { declared, untilMs })
-    // With its schemas, a definition tells what is only missing until a migration ends (DB78).
     const entry = definitions.get(key)
     if (entry && "document" in definition && !entry.typed?.upgrades)
       entry.typed = definition as unknown as Any
   }
 
-  const findIn = (state: State) => {
-    const { builds, collections } = state
-    const bounds = [...bounded.values()].flatMap((each) => missingBound(state, each) ?? [])
-    const found = new Map(bounds.map((missing) => [missing.command, missing]))
-    for (const { declared, typed } of definitions.values()) {
-      const collection = Tree.get(collections, declared.collection)
-      // A mutation creates a missing collection whole. `create` builds one index after the other.
-      const isBuilding = builds.some(
-        (build) => build._tag === "Running" && build.collection === declared.collection
-      )
-      if (collection === undefined || isBuilding) continue
-      const { indexes, options } = Builds.definitionOf(collection)
-      const stored = { ...options, indexes }
-      for (const missing of missingIn(stored, typed ? interim(stored, typed) : declared))
-        found.set(missing.command, missing)
-    }
-    return found
-  }
+  const findIn = (state: State) => findMissing(state, bounded.values(), definitions.values())
 
   const check = Effect.gen(function* () {
     const nowMs = yield* Clock.currentTimeMillis
@@ -122,6 +167,19 @@ export const make = ({ current }: Replica, { stateFor }: Reads) => {
     }
   })
 
+  /** This replica may just be behind. Without a leader, it decides alone. */
+  const confirm = (definition: Declared) =>
+    Effect.map(Effect.orElseSucceed(stateFor({ timeout: "1 second" }), current), (state) =>
+      lackingIn(state, references, definition)
+    )
+
+  const onDirectUse: OnUse = (definition, mayAdd) => {
+    missingIndexes.onUse(definition)
+    return lackingIn(current(), references, definition).some((it) => mayAdd || it.refuses === "all")
+      ? Effect.map(confirm(definition), (lacking) => refusalIn(lacking, mayAdd))
+      : undefined
+  }
+
   const now = () => [...findIn(current()).values()]
   const missingIndexes: MissingIndexes = {
     onUse: (definition) => {
@@ -129,13 +187,20 @@ export const make = ({ current }: Replica, { stateFor }: Reads) => {
       seen.add(definition)
       return add(definition, Infinity)
     },
-    report: (declared) =>
-      Effect.map(Clock.currentTimeMillis, (nowMs) => add(declared, nowMs + reportLifetimeMs)),
+    report: Effect.fnUntraced(function* (declared) {
+      const lacking =
+        lackingIn(current(), references, declared).length > 0 ? yield* confirm(declared) : none
+      const stored = storedIn(current(), declared as Any)
+      if (stored && missingIn(stored, declared).length > 0)
+        add(declared, (yield* Clock.currentTimeMillis) + reportLifetimeMs)
+      return lacking
+    }),
     now,
     confirmed: () => now().filter(({ command }) => logged.has(command))
   }
   return {
     ...missingIndexes,
+    onDirectUse,
     check: Effect.suspend(() =>
       definitions.size + bounded.size + logged.size === 0 ? Effect.void : Effect.ignore(check)
     )

@@ -34,12 +34,12 @@ import {
 } from "../../protocol/DatabaseError.ts"
 import { ResumeToken, type Documents, type WatchSpec } from "../../protocol/Documents.ts"
 import {
+  type OpenChanges,
   waitMaxMs,
   type WatchedChange,
   type WatchPoll,
   type WatchReply
 } from "../../protocol/WatchPoll.ts"
-import type { OpenChanges } from "../../caller/internal/liveQuery.ts"
 import type { Changes, Subscription } from "./changes.ts"
 import * as Freshness from "./freshness.ts"
 import type { ReadConsistency, SessionPosition } from "./readConsistency.ts"

@@ -19,6 +19,7 @@ import { BatchRefused, InvalidCommand, type Refused } from "@distri/store/comman
 import type { Found, Preview } from "@distri/store/command/Result"
 import * as Validate from "@distri/store/command/validate"
 import { copy } from "@distri/store/value/Copy"
+import type { Fields } from "@distri/store/value/Value"
 import * as Options from "../../../../Options.ts"
 import type { Any, DocumentSchema } from "../../../collection/Collection.ts"
 import type { WriteError } from "../../../protocol/DatabaseError.ts"
@@ -35,6 +36,7 @@ import { requireTargets } from "../../../collection/internal/checkedReferences.t
 import * as DocumentCodec from "../../../collection/internal/documentCodec.ts"
 import { findIssue } from "../../../collection/internal/outdatedReads.ts"
 import { suppliedBy } from "../../../collection/internal/upgrades/supplied.ts"
+import { CurrentHome, type Home } from "../../../collection/internal/uses.ts"
 import { refusingTextOrder } from "../../../collection/internal/textOrder.ts"
 import { guardRead, guardWrite, Isolation, type Kind } from "../isolation.ts"
 import { pickDefined } from "../../../protocol/internal/pickDefined.ts"
@@ -85,7 +87,7 @@ export const make = Effect.fnUntraced(function* <E>(backend: Backend<E>) {
     body: (tx: Transaction) => unknown,
     preview: Attempts.Preview<E>
   ) {
-    const { aborted, end, toBatch, tx } = begin(random, preview)
+    const { aborted, end, toBatch, tx } = begin(random, preview, yield* CurrentHome)
     const isolation: { kind: Kind | undefined } = { kind: "transaction" }
     const value = yield* Effect.ensuring(
       Effect.provideService(
@@ -162,7 +164,7 @@ const checkRead = (query: Read) =>
  * After `end`, any read or write is a defect. `toBatch` returns the writes to commit and the reads to
  * validate. Each read records how many writes preceded it (`position`) and the `hash` of its result.
  */
-const begin = <E>(random: Random, preview: Attempts.Preview<E>) => {
+const begin = <E>(random: Random, preview: Attempts.Preview<E>, home: Home | undefined) => {
   const operations: Array<TransactionWrite> = []
   const reads: Array<Read & { readonly position: number; readonly hash: number }> = []
   let hasEnded = false
@@ -193,7 +195,7 @@ const begin = <E>(random: Random, preview: Attempts.Preview<E>) => {
     collection: (collection) =>
       refusingTextOrder(
         collection as Any,
-        typedCollection(collection as Any, tx, findStored, orAbort)
+        typedCollection(collection as Any, tx, findStored, orAbort, home)
       ) as never,
     find: withoutOptions((query: Read) =>
       Effect.map(findStored(query), (found) => found.map(({ document }) => document))
@@ -266,7 +268,8 @@ const typedCollection = (
   definition: Any,
   { count, execute: unchecked }: Transaction,
   findStored: (read: Read) => Effect.Effect<ReadonlyArray<Found>>,
-  orAbort: <A>(step: Effect.Effect<A, WriteError>) => Effect.Effect<A>
+  orAbort: <A>(step: Effect.Effect<A, WriteError>) => Effect.Effect<A>,
+  home: Home | undefined
 ): TransactionCollection<DocumentSchema> => {
   const { collection } = definition
   const { codec, operations } = codecAndOperationsOf(definition)
@@ -275,24 +278,34 @@ const typedCollection = (
     Effect.flatMap(findStored({ ...rest, collection, filter: filter as never }), (all) =>
       Effect.forEach(all, decode)
     )
-  const refuseOutdated = (query: object) =>
-    Effect.flatMap(
-      findIssue(definition, query, (filter, limit) => findStored({ collection, filter, limit })),
-      (issue) => (issue ? orAbort(new InvalidCommand({ path: "", issue })) : Effect.void)
+  const refuseIf = (finding: Effect.Effect<string | undefined, unknown>) =>
+    Effect.flatMap(orAbort(finding as Effect.Effect<string | undefined, WriteError>), (issue) =>
+      issue ? orAbort(new InvalidCommand({ path: "", issue })) : Effect.void
     )
+  const used = <A, E>(mayAdd: boolean, step: Effect.Effect<A, E>) => {
+    const finding = home?.onUse(definition, mayAdd)
+    return finding ? Effect.andThen(refuseIf(finding), step) : step
+  }
+  const findAll = (filter: Fields, limit: number) => findStored({ collection, filter, limit })
   const checked = <A, E>(query: object, read: Effect.Effect<A, E>) =>
-    suppliedBy(definition) ? Effect.andThen(refuseOutdated(query), read) : read
+    used(
+      false,
+      suppliedBy(definition)
+        ? Effect.andThen(refuseIf(findIssue(definition, query, findAll, home)), read)
+        : read
+    )
   const exists = (name: string, _id: string) => Effect.map(count(name, { _id }), Boolean)
   const execute: Transaction["execute"] = (operation) => {
     const notFound = checkTarget(operation)
     if (notFound) return orAbort(Effect.fail(notFound))
-    return definition.declaredReferences
+    const write = definition.declaredReferences
       ? Effect.andThen(orAbort(requireTargets(definition, operation, exists)), unchecked(operation))
       : unchecked(operation)
+    return used(operation._tag !== "DeleteDocument", write)
   }
   return {
     get: (id) =>
-      Effect.map(find({ filter: { _id: String(id) } }), ([document]) =>
+      Effect.map(used(false, find({ filter: { _id: String(id) } })), ([document]) =>
         Option.fromUndefinedOr(document)
       ),
     find: withoutOptions((query: object = {}) => checked(query, find(query))),
