@@ -1,7 +1,8 @@
 /** Refuses a restore whose result would exceed a limit of the database (BK36). */
-import { Backup, Client } from "@distri/core"
+import { Client } from "@distri/core"
 import { ifAvailable } from "@distri/core/client/editing"
 import { MeasureRoom } from "@distri/core/cloud/RestoreServices"
+import { sizerFor } from "@distri/core/database/node/internal/sizer"
 import { limitNames } from "@distri/core/database/node/pure/Capacity"
 import type { Document } from "@distri/store/value/Value"
 import * as Effect from "effect/Effect"
@@ -22,7 +23,7 @@ export const check = Effect.fnUntraced(function* (
   if (room === undefined) return
   const growth = { maxBytes: 0, maxDocuments: 0, memory: 0 }
   const findExceeded = () => limitNames.find((it) => growth[it] > Math.max(0, room[it]))
-  const sizers = yield* Effect.forEach(all, ({ definition }) => Backup.sizerFor(definition))
+  const sizers = yield* Effect.forEach(all, ({ definition }) => sizerFor(definition))
   const count = (at: number, document: Document, sign: number) => {
     const size = sizers[at]!(document)
     for (const limit of limitNames) growth[limit] += sign * size[limit]

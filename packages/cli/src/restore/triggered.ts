@@ -1,28 +1,18 @@
 /**
- * Keeps a partial restore from counting anything twice (BK32, BK33, BK39).
+ * Keeps a partial restore from counting anything twice (BK32, BK33).
  *
  * The backup has what triggers had derived within the restored part, so their writes to it are skipped. Their other
  * writes keep the rest in step. A document is an exception if it also depends on a change that stays, as a count does
  * on a newer reply. A program does not declare what a trigger writes, so dry runs find it out: one undoes
  * those changes, and another replays them to the triggers.
- *
- * A write outside the part is right only if the trigger has taken it back with the change since the backup. So a dry
- * run makes each batch twice, with that change in between. If the results differ, the operator must choose.
  */
 import { Client } from "@distri/core"
 import { isOffered } from "@distri/core/client/editing"
 import { listTriggers } from "@distri/core/client/triggers"
-import {
-  type BulkEdit,
-  EditDocuments,
-  EditRefused,
-  type Load
-} from "@distri/core/cloud/BulkEditServices"
+import type { BulkEdit, Load } from "@distri/core/cloud/BulkEditServices"
 import type { ReferenceInfo } from "@distri/core/cloud/DataServices"
 import {
   changedFields,
-  type Mode,
-  type Place,
   type Replay,
   RestoreDocuments,
   type Rows,
@@ -30,8 +20,6 @@ import {
 } from "@distri/core/cloud/RestoreServices"
 import { upsertOf } from "@distri/core/database/caller/internal/replacePlan"
 import { batchMax } from "@distri/store/command/Limits"
-import { InvalidCommand } from "@distri/store/command/Refusal"
-import type { Decoded } from "@distri/store/value/Json"
 import * as Packed from "@distri/store/value/Packed"
 import type { Document, Fields, Value } from "@distri/store/value/Value"
 import * as Arr from "effect/Array"
@@ -41,9 +29,9 @@ import * as Stream from "effect/Stream"
 import type { Checked } from "../db/dataPath.ts"
 import { failCommand } from "../Program.ts"
 import * as Plan from "./plan.ts"
+import { sparing } from "./sparing.ts"
 import * as Upgrading from "./upgrading.ts"
 
-type Tool = Client["Service"]
 type Part = ReadonlyArray<Plan.Changes>
 
 /** The triggers that the operator has named, each as `COLLECTION.NAME`. */
@@ -385,77 +373,4 @@ const findSealed = (part: Part, references: ReadonlyArray<ReferenceInfo>) => {
   for (const { count, newer, remove, same, source } of part)
     if (count + same.size > 0 && newer.size === remove.size) sealed.add(source.name)
   return sealed
-}
-
-/** Returns a client that probes each batch, and then sends it with the documents that its triggers must not write. */
-const sparing = (
-  client: Tool,
-  { firing, named, skipped, unnamed }: Request,
-  part: Part,
-  sealed: ReadonlySet<string>
-): Tool => {
-  const placesFor = ({ collection, fields, id, isDeleted }: TriggerWrite): Array<Place> => {
-    const isRestored = Plan.restores(part, collection, id)
-    const isBelow = part.some(({ below, source }) => source.name === collection && below.has(id))
-    // A trigger that deletes documents may add them again under other ids.
-    if (isDeleted && fields.length > 0 && (isRestored || isBelow))
-      return [{ collection, id }, { collection }]
-    return isRestored ? [{ collection, id }] : []
-  }
-  const edit = Effect.fnUntraced(function* (
-    { isDryRun, ...request }: (typeof EditDocuments.payloadSchema)["Type"],
-    options: Parameters<Tool["call"]>[2]
-  ) {
-    const places = new Map<string, Place>()
-    const send = (mode: Mode) => {
-      const how = {
-        mode,
-        spared: [...places.values()],
-        skipped: mode === "repeat" ? named : skipped
-      }
-      return client.call(RestoreDocuments, { ...request, ...how }, options)
-    }
-    let probed = yield* send("probe")
-    // A trigger may have failed at a write that is now skipped, and go on to others.
-    for (let known = 0; ; known = places.size) {
-      const closed = probed.rows.flatMap(({ adds, collection }) =>
-        adds && sealed.has(collection) ? { collection } : []
-      )
-      for (const place of [...closed, ...probed.written.flatMap(placesFor)])
-        places.set(JSON.stringify(place), place)
-      if (places.size === known) break
-      probed = yield* send("probe")
-    }
-    if (isDryRun && unnamed.length > 0 && Result.isSuccess(probed.outcome)) {
-      const { _tag, collection } = (Packed.decode(request.edit) as Decoded).value as BulkEdit
-      // The triggers have never seen the delete of a newer document, so that repeats nothing.
-      const mayRepeat = _tag === "Load" && probed.rows.length > 0
-      const { outcome, repeated } = mayRepeat ? yield* send("repeat") : probed
-      const own = unnamed.filter((name) => name.startsWith(`${collection}.`))
-      const isUnknown = Result.isFailure(outcome) || outcome.success.lacks === "triggers"
-      if (isUnknown && (own.length > 0 || !firing.includes(collection)))
-        return yield* choose(
-          `a dry run cannot judge what triggers would write for ${collection}, because ${Result.isFailure(outcome) ? `it cannot take the change back (${outcome.failure.message})` : "they fail without documents that it lacks"}`,
-          own.length > 0 ? own : unnamed
-        )
-      const outside = repeated.filter((it) => !it.id || !Plan.restores(part, it.collection, it.id))
-      for (const { collection: target, id, trigger } of outside)
-        return yield* choose(
-          `the trigger ${trigger} would write ${id ? `"${id}" of ` : ""}${target}, which is not restored, in a way that counts again with each restore`,
-          Arr.dedupe(outside.map((it) => it.trigger))
-        )
-    }
-    return yield* Effect.fromResult((yield* send(isDryRun ? "dry" : "real")).outcome)
-  })
-  const call: Tool["call"] = (service, payload, options) =>
-    service._tag === EditDocuments._tag
-      ? (edit(payload as never, options) as never)
-      : client.call(service, payload, options)
-  return { ...client, call }
-}
-
-/** The sender halves a batch after this refusal, so one that was only too large to repeat still passes. */
-const choose = (cause: string, triggers: ReadonlyArray<string>) => {
-  const issue = `${cause}; add --skip-trigger ${triggers} if it has already counted these documents, or --run-trigger ${triggers} if it should see the restore, as an audit log does`
-  return Effect.fail(new EditRefused({ reason: new InvalidCommand({ path: "", issue }) }))
 }

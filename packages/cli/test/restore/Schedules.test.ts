@@ -90,17 +90,18 @@ it.live("[BK34] with --drop, no document of the backup is ever missing", () =>
   })
 )
 
+const rotated = (by: number) => {
+  const rows = Array.from({ length: 120 }, (_, at) => ({
+    _id: `m${at}`,
+    rank: (at + by) % 120
+  }))
+  const stdin = rows.map((each) => JSON.stringify(each)).join("\n")
+  return { stdin }
+}
+
 it.live("[BK35] refuses a swap of unique keys during which an owner would be absent", () =>
   Effect.gen(function* () {
     const { error, file, plan, restore, schedules, succeed } = yield* start
-    const rotated = (by: number) => {
-      const rows = Array.from({ length: 120 }, (_, at) => ({
-        _id: `m${at}`,
-        rank: (at + by) % 120
-      }))
-      const stdin = rows.map((each) => JSON.stringify(each)).join("\n")
-      return { stdin }
-    }
     const load = "db import monitors - --on-conflict replace"
     const rotate = (by: number) => succeed(load, rotated(by))
     yield* Effect.all([rotate(0), succeed(`backup ${file} --force`), rotate(1), plan("m7", 200)])

@@ -6,7 +6,6 @@
  * and `Database.backup` produce one. The option `restore` of `CloudNode` bootstraps a new cloud from one.
  */
 import * as Arr from "effect/Array"
-import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
@@ -24,19 +23,14 @@ import {
 import * as Snapshot from "@distri/store/snapshot/Snapshot"
 import * as Base from "@distri/store/state/Base"
 import { definitionOf } from "@distri/store/state/Builds"
-import * as Collections from "@distri/store/state/Collections"
 import { digest } from "@distri/store/state/Digest"
-import * as Footprint from "@distri/store/state/Footprint"
 import { keysOf } from "@distri/store/state/IndexKeys"
-import * as Size from "@distri/store/state/Size"
 import { empty, type State } from "@distri/store/state/State"
 import * as Tree from "@distri/store/tree/Tree"
 import { jsonBytes } from "@distri/store/value/Canonical"
 import { equals } from "@distri/store/value/Compare"
-import { type LogIndex, type LogTime, start } from "@distri/store/value/LogIndex"
-import { normalize } from "@distri/store/value/Normal"
+import type { LogIndex, LogTime } from "@distri/store/value/LogIndex"
 import type { Document } from "@distri/store/value/Value"
-import * as Work from "@distri/store/Work"
 import { toLogEntry } from "../../log/raft/internal/committedEntries.ts"
 import { Disk } from "../../log/storage/Disk.ts"
 import { inspectFolder } from "../../log/storage/Recovery.ts"
@@ -50,6 +44,7 @@ import { declaredKeyPrefix, swapKeyPrefix } from "../protocol/internal/swapKey.t
 import { FileRecords, referencesIn } from "./internal/fileRecords.ts"
 import { mentionedIds } from "./internal/mentionedIds.ts"
 import { decodeAll } from "./internal/replica.ts"
+import { sizerFor } from "./internal/sizer.ts"
 import * as Snapshots from "./internal/snapshots.ts"
 import { isSystemCollection, liftBound, schedulesCollection } from "./internal/systemCollections.ts"
 
@@ -441,29 +436,6 @@ const requireEmpty = Effect.fnUntraced(function* <E>(
     return yield* new BackupError({
       issue: `the cloud already has documents in ${nonEmpty.map(({ name }) => name).join(", ")}, so nothing was restored; choose whether to keep or replace documents with the same id, or to drop the collections first`
     })
-})
-
-/** Returns what a document and its index entries count towards each limit. `memory` is an estimate. @internal */
-export const sizerFor = Effect.fnUntraced(function* (options: Definition) {
-  const indexes = (options.indexes ?? []).map((index) => ({ ...index, unique: !!index.unique }))
-  const sized = Collections.make({ uid: start, name: "", options, indexes })
-  const nowMs = yield* Clock.currentTimeMillis
-  return (document: Document) => {
-    const size = { bytesMax: 0, maxBytes: 0, maxDocuments: 0, memory: 0 }
-    const each = Collections.toStored(sized, document, start, normalize)
-    if (each._tag !== "Stored" || each.stored.expiresMs <= nowMs) return size
-    const delta = Work.finish(Collections.deltaOf(sized, undefined, each.stored))
-    if (delta._tag !== "Growth") return size
-    size.maxBytes = each.stored.bytes
-    size.memory = Footprint.ofDocument(document)
-    for (const [at, { bytes, keys }] of delta.indexChanges.entries()) {
-      const hasPostings = sized.indexes[at]!.postings !== undefined
-      const used = hasPostings ? Math.min(bytes, Size.bytesPerPosting * keys.length) : bytes
-      size.maxBytes += used
-      size.memory += used + (hasPostings ? 0 : Footprint.bytesPerIndexEntry * keys.length)
-    }
-    return { ...size, bytesMax: delta.bytes, maxDocuments: 1 }
-  }
 })
 
 /** Fails if the documents do not fit `stored`, which may be stricter than their definition in the backup (BK5). @internal */

@@ -133,6 +133,19 @@ const mayFire = ({ triggers }: FunctionHost, edit: Edit) =>
     ? [edit.collection, ...edit.awaited].some((name) => triggers.of(name))
     : triggers.isReachedFrom(edit.collection)
 
+const prepareLoad = Effect.fnUntraced(function* (
+  { host }: Node,
+  definition: Collection.Any,
+  load: Load
+) {
+  const { collection, earlier } = load
+  if (earlier && !Equal.equals(earlier, describe(definition).earlier))
+    return yield* invalid(
+      `a node has other upgrades of "${collection}" than when the command began; finish the deploy`
+    )
+  if (host.isExternal) yield* preloadFor(host, collection, load)
+})
+
 const run = Effect.fnUntraced(function* (
   node: Node,
   edit: Edit,
@@ -141,13 +154,7 @@ const run = Effect.fnUntraced(function* (
 ) {
   const isDryRun = mode !== "real"
   const definition = yield* definitionOf(node, edit.collection)
-  const earlier = edit._tag === "Load" ? edit.earlier : undefined
-  if (earlier && !Equal.equals(earlier, describe(definition).earlier))
-    return yield* invalid(
-      `a node has other upgrades of "${edit.collection}" than when the command began; finish the deploy`
-    )
-  if (edit._tag === "Load" && node.host.isExternal)
-    yield* preloadFor(node.host, edit.collection, edit)
+  if (edit._tag === "Load") yield* prepareLoad(node, definition, edit)
   const trace: Trace = { place: {}, absent: [], clashes: [] }
   let [runs, isStarved] = [0, false]
   const writing = Effect.gen(function* () {

@@ -1,6 +1,7 @@
 /** Serves `RestoreServices.ts`. */
 import * as Arr from "effect/Array"
 import * as Clock from "effect/Clock"
+import * as DateTime from "effect/DateTime"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
@@ -152,7 +153,7 @@ const repeating = (seen: Seen): NonNullable<How["repeating"]> =>
       const parents = parentsOf(tx, collection, after?.document ?? {}, before ? "clear" : "cascade")
       const lost = yield* Effect.findFirst(parents, (it) => isLost(tx, it))
       const source = tx.host.references.listed.get(collection) ?? definition
-      yield* Effect.catch(tx.storeUnchecked(source, undo, lost._tag === "Some"), tx.abort)
+      yield* tx.storeUnchecked(source, undo, lost._tag === "Some").pipe(Effect.catch(tx.abort))
     }
     yield* tx.triggerQueue.after(Effect.void)
     const result = yield* writing
@@ -349,7 +350,10 @@ const namedBy = (operation: DbOperation, stored: Fields = {}): Array<[string, st
 
 /** In ms since 1970, if it is a time in one of the usual encodings. */
 const timeOf = (value: unknown) => {
-  if (typeof value === "string") return value.endsWith("Z") ? Date.parse(value) : NaN
+  if (typeof value === "string")
+    return value.endsWith("Z")
+      ? (Option.getOrUndefined(DateTime.make(value))?.epochMilliseconds ?? NaN)
+      : NaN
   return typeof value === "number" || isDate(value as Value) ? Number(value) : NaN
 }
 
