@@ -9,26 +9,23 @@
 import { Client } from "@distri/core"
 import { isOffered } from "@distri/core/client/editing"
 import { listTriggers } from "@distri/core/client/triggers"
-import type { BulkEdit, Load } from "@distri/core/cloud/BulkEditServices"
 import type { ReferenceInfo } from "@distri/core/cloud/DataServices"
 import {
   changedFields,
-  type Replay,
   RestoreDocuments,
   type Rows,
   type TriggerWrite
 } from "@distri/core/cloud/RestoreServices"
-import { upsertOf } from "@distri/core/database/caller/internal/replacePlan"
 import { batchMax } from "@distri/store/command/Limits"
-import * as Packed from "@distri/store/value/Packed"
-import type { Document, Fields, Value } from "@distri/store/value/Value"
+import type { Fields } from "@distri/store/value/Value"
 import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"
-import * as Result from "effect/Result"
 import * as Stream from "effect/Stream"
 import type { Checked } from "../db/dataPath.ts"
 import { failCommand } from "../Program.ts"
+import * as Drift from "./drift.ts"
 import * as Plan from "./plan.ts"
+import { replay, trace, type Writes } from "./probes.ts"
 import { sparing } from "./sparing.ts"
 import * as Upgrading from "./upgrading.ts"
 
@@ -74,10 +71,12 @@ export const examine = Effect.fnUntraced(function* (request: Request, wanted: Pa
   const client = yield* Client
   if (!(yield* isConcerned(request, wanted))) return { client, part: wanted }
   const upgrade = yield* Upgrading.make
-  const derived = yield* findDerived(request, upgrade, wanted)
+  const firing = yield* compareFiring(request, upgrade)
+  const derived = yield* findDerived(request, firing, wanted)
   const part = yield* Effect.forEach(wanted, (changes) =>
     withoutDerived(upgrade, changes, derived.get(changes.source.name)!)
   )
+  yield* Drift.refuse({ firing, part, unnamed: request.unnamed, upgrade, wanted })
   const sealed = findSealed(part, request.references)
   for (const changes of part.filter(({ source }) => request.firing.includes(source.name))) {
     yield* refuseCleared(part, changes)
@@ -95,7 +94,8 @@ export const examineFields = Effect.fnUntraced(function* (
   const client = yield* Client
   if (!(yield* isConcerned(request, [changes]))) return client
   const { name } = changes.source
-  const derived = yield* findDerived(request, yield* Upgrading.make, [changes])
+  const firing = yield* compareFiring(request, yield* Upgrading.make)
+  const derived = yield* findDerived(request, firing, [changes])
   for (const [id, { cause, kept, lasting }] of derived.get(name)!)
     for (const field of Arr.intersection([...(kept ?? []), ...lasting], fields))
       return yield* failCommand(
@@ -126,20 +126,20 @@ interface Dependency {
 
 type Derived = Map<string, Dependency>
 
+const compareFiring = ({ backup, checked, firing }: Request, upgrade: Upgrading.Upgrade) =>
+  Effect.forEach(firing, (name) => {
+    const absent = { name, definition: {}, count: 0, documents: Stream.empty }
+    return Plan.ofAll(checked, upgrade, backup.find((each) => each.name === name) ?? absent)
+  })
+
 const findDerived = Effect.fnUntraced(function* (
   request: Request,
-  upgrade: Upgrading.Upgrade,
+  firing: ReadonlyArray<Plan.Plan>,
   part: Part
 ) {
-  const { backup, checked, firing } = request
   const found = new Map<string, Derived>(part.map(({ source }) => [source.name, new Map()]))
-  for (const name of firing) {
-    const absent = { name, definition: {}, count: 0, documents: Stream.empty }
-    const { newer, same, source } = yield* Plan.ofAll(
-      checked,
-      upgrade,
-      backup.find((each) => each.name === name) ?? absent
-    )
+  for (const { newer, same, source } of firing) {
+    const { name } = source
     const stays = (id: string) => !same.has(id) && !Plan.restores(part, name, id)
     const update = ({ collection, id, stamps }: TriggerWrite, change: (it: Dependency) => void) => {
       if (!Plan.restores(part, collection, id)) return
@@ -201,76 +201,6 @@ const refuseRows = Effect.fnUntraced(function* (
   }
 })
 
-type Writes = Pick<(typeof RestoreDocuments.successSchema)["Type"], "rows" | "written">
-
-/** For each batch of changes since the backup, visits what triggers write when it is undone, and when it is replayed. */
-const trace = Effect.fnUntraced(function* <E>(
-  { checked, filter }: Request,
-  collection: string,
-  newer: Iterable<string>,
-  earlier: Stream.Stream<Document, E>,
-  visit: (undone: Writes, replayed: Writes) => void
-) {
-  for (const ids of Arr.chunksOf(newer, batchMax))
-    visit(
-      yield* probe(ids, ($in) => ({
-        _tag: "DeleteDocuments",
-        collection,
-        filter: { _id: { $in } },
-        isOfRestore: true
-      })),
-      yield* replay(
-        collection,
-        ids.map((id) => ({ id })),
-        filter
-      )
-    )
-  const toLoad = (documents: ReadonlyArray<Document>): BulkEdit => ({
-    _tag: "Load",
-    collection,
-    operations: documents.map((each) => upsertOf(collection, each) as Load["operations"][number]),
-    origin: "backup",
-    onConflict: "replace",
-    awaited: [...checked]
-  })
-  yield* Stream.runForEach(Stream.grouped(earlier, batchMax), (batch) => {
-    const changes = batch.map((before) => ({ id: before._id, before }))
-    return Effect.zipWith(probe(batch, toLoad, filter), replay(collection, changes, filter), visit)
-  })
-})
-
-const replay = (collection: string, all: Replay["changes"], filter?: Fields) =>
-  probe(all, (changes) => ({ _tag: "Replay", collection, changes }), filter)
-
-const requestMaxBytes = 600 * 1024
-
-/** A refusal hides what the rest of its batch would write, so that batch is halved. */
-const probe = Effect.fnUntraced(function* <A>(
-  items: ReadonlyArray<A>,
-  toEdit: (batch: ReadonlyArray<A>) => BulkEdit | Replay,
-  filter: Fields = {}
-) {
-  const { call } = yield* Client
-  const [batches, all] = [[items], [] as Array<Writes>]
-  for (const batch of batches) {
-    const given = toEdit(batch)
-    const edit = Packed.encode(given as Value)
-    if (batch.length === 1 || edit.length < requestMaxBytes) {
-      const request = {
-        edit,
-        mode: given._tag === "Replay" ? "replay" : "probe",
-        spared: [],
-        filter: Packed.encode(filter)
-      } as const
-      const { outcome, ...writes } = yield* call(RestoreDocuments, request, { timeout: "1 minute" })
-      all.push(writes)
-      if (batch.length === 1 || Result.isSuccess(outcome)) continue
-    }
-    batches.push(...Arr.split(batch, 2))
-  }
-  return { rows: all.flatMap(({ rows }) => rows), written: all.flatMap(({ written }) => written) }
-})
-
 /** The backup's derived values assume the references that the restore clears. */
 const refuseCleared = (part: Part, changes: Plan.Changes) => {
   const { dangling, source } = changes
@@ -303,9 +233,13 @@ const refuseAppended = Effect.fnUntraced(function* (
   { missing, remove, replace, source }: Plan.Changes
 ) {
   const keepsRows = new Set(sealed)
-  for (const each of part)
-    if (each.newer.size === each.remove.size && each.below.size === 0)
-      keepsRows.delete(each.source.name)
+  for (const each of part.filter(({ source: { name } }) => sealed.has(name))) {
+    const { name } = each.source
+    // Below a match, the plan does not list the newer documents.
+    const { newer } =
+      each.below.size > 0 ? yield* Plan.ofAll(request.checked, Upgrading.none, each.source) : each
+    if (newer.size === each.remove.size) keepsRows.delete(name)
+  }
   if (keepsRows.size === 0) return
   const appendedBy = ({ rows, written }: Writes) =>
     rows
@@ -327,7 +261,7 @@ const refuseAppended = Effect.fnUntraced(function* (
   }
   for (const name of found)
     return yield* failCommand(
-      `triggers have added documents to ${name} for the changes in ${source.name} that this would undo, and those would stay, so nothing was restored; restore both collections with --filter and --drop, or each with a command of its own, ${name} first`
+      `triggers have added documents to ${name} for the changes in ${source.name} that this would undo, and those would stay, so nothing was restored; select with --filter only what must come back, or restore both collections with --filter and --drop, or each with a command of its own, ${name} first`
     )
 })
 

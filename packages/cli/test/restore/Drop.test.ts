@@ -53,6 +53,21 @@ const start = Effect.fnUntraced(function* (
   return { ...node, documents, file, store, read, restore, restoreFrom }
 })
 
+it.live("[BK34] --drop reports what it has deleted", () =>
+  Effect.gen(function* () {
+    const { file, json, store } = yield* start({}, { a: rows(2), z: rows(1) })
+    yield* store({ a: rows(5), z: [] })
+    const results = yield* json(`restore ${file} --all --drop`)
+    assert.deepEqual(
+      results.map(({ added, deleted }) => [added, deleted]),
+      [
+        [0, 3],
+        [1, 0]
+      ]
+    )
+  })
+)
+
 /** One circle of 120, which takes two batches. In `z`, a pair has swapped, and a newer document has taken a key. */
 const swapped = {
   a: rows(120, (at) => ({ code: (at + 1) % 120 })),

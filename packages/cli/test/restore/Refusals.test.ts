@@ -106,6 +106,32 @@ it.live("[BK33] --field refuses a field that depends on a change that stays, and
   })
 )
 
+it.live("[BK40] a count that disagrees with its documents is not left to the triggers", () =>
+  Effect.gen(function* () {
+    const setting = Effect.fnUntraced(function* (before: Post, after: Post) {
+      const [stored] = yield* db(Counts).find()
+      const n = (stored?.n ?? 0) + Number(!!after) - Number(!!before)
+      yield* db(Counts).update("all", { set: { n } }, { upsert: true })
+    })
+    const disagrees = /in counts that are wrong now.* nothing was restored: n of "all"/
+    for (const derive of [counting, setting]) {
+      const { edit, refuse, restore, sum } = yield* start(derive)
+      // An interrupted restore has brought back the count, but not yet its post.
+      yield* edit("delete posts p", `update counts all {"n":1}`, `add posts {"_id":"newer"}`)
+      yield* refuse("--all --on-conflict replace", disagrees)
+      yield* refuse("--all --on-conflict keep", disagrees)
+      yield* refuse("--collection counts --on-conflict replace", disagrees)
+      yield* restore("--collection counts --on-conflict keep")
+      yield* edit(`update counts all {"n":1}`)
+      yield* restore("--all --on-conflict replace")
+      assert.equal(yield* sum, 2)
+      yield* edit("delete posts p", `update counts all {"n":10}`)
+      yield* restore("--all --on-conflict keep --run-trigger posts.derive")
+      assert.equal(yield* sum, 11)
+    }
+  })
+)
+
 it.live("[BK37] refuses to clear a reference from which a restored document is derived", () =>
   Effect.gen(function* () {
     const { edit, refuse, restore, sum } = yield* start((before, after) =>
@@ -136,6 +162,34 @@ it.live("[BK37] a ledger loses no row", () =>
     assert.equal(yield* sum, 10)
     yield* restore("--all --filter {} --drop --yes")
     assert.deepEqual(yield* json("db find counts"), [first])
+  })
+)
+
+it.live("[BK37] a log whose rows a cascade has deleted does not stop their restore", () =>
+  Effect.gen(function* () {
+    const ofUser = {
+      document: Struct({ _id, by: _id }),
+      references: { by: { to: Users, onDelete: "cascade" } }
+    } as const
+    class Log extends Collection.make("log", ofUser) {}
+    class Notes extends Collection.make("notes", { ...ofUser, triggers: ["log"] }) {}
+    const trigger = Notes.trigger("log", ({ after, before }) =>
+      Effect.ignore(db(Log).add({ by: (after ?? before)!.by }))
+    )
+    const { json, succeed } = yield* startNode(
+      { collections: [Users, Log, Notes] },
+      trigger as never
+    )
+    const file = `${yield* newFolder}/backup`
+    for (const by of ["a", "b"]) {
+      yield* succeed(`db add users {"_id":"${by}"}`)
+      yield* succeed(`db add notes {"by":"${by}"}`)
+    }
+    const log = yield* json("db find log")
+    yield* succeed(`backup ${file}`)
+    yield* succeed("db delete users a")
+    yield* succeed(`restore ${file} --collection users --filter {} --yes`)
+    assert.deepEqual(yield* json("db find log"), log)
   })
 )
 

@@ -31,6 +31,7 @@ const count = Cards.trigger("count", ({ after, before }) =>
 const start = Effect.gen(function* () {
   const node = yield* startNode({ collections: [Teams, Boards, Cards] }, count as never)
   const file = `${yield* newFolder}/backup`
+  const line = `restore ${file} --collection teams --filter {"_id":"t"} --yes`
   const addCard = (id: string) => node.succeed(`db add cards {"_id":"${id}","board":"b"}`)
   const addBoard = (cards: number) =>
     Effect.andThen(
@@ -44,7 +45,8 @@ const start = Effect.gen(function* () {
     backUp: node.succeed(`backup ${file}`),
     /** What a restore leaves if it ends before it has reached the cards. */
     addFirstPart: addBoard(2),
-    restore: node.succeed(`restore ${file} --collection teams --filter {"_id":"t"} --yes`),
+    line,
+    restore: node.succeed(line),
     counted: Effect.map(node.json("db get boards b"), ([{ cards }]) => cards)
   }
 })
@@ -59,6 +61,18 @@ it.live("[BK32] the repeat of an interrupted restore counts nothing twice below 
     yield* Effect.all([succeed("db delete cards x"), addCard("z"), restore])
     assert.equal(yield* counted, 3, "the board equals the backup's by chance")
   })
+)
+
+it.live(
+  "[BK40] a count that the application has changed before the repeat must be recomputed",
+  () =>
+    Effect.gen(function* () {
+      const { addCard, addFirstPart, backUp, counted, error, line, restore, succeed } = yield* start
+      yield* Effect.all([backUp, succeed("db delete teams t"), addFirstPart, addCard("z")])
+      assert.include(yield* error(line), 'nothing was restored: cards of "b"')
+      yield* Effect.andThen(succeed(`db update boards b {"cards":1}`), restore)
+      assert.equal(yield* counted, 3)
+    })
 )
 
 class Digests extends Queue.make("digests", Schema.String) {}

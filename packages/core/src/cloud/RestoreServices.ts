@@ -23,6 +23,8 @@ const TriggerWrite = Schema.Struct({
   named: Schema.Array(Schema.String),
   /** Those that get the current time. They are derived from no document, and so are in neither of the other lists. */
   stamps: Schema.Array(Schema.String),
+  /** By numeric field: the sum of the amounts by which the writes change it. */
+  steps: Schema.Record(Schema.String, Schema.Number),
   isDeleted: Schema.Boolean
 })
 export type TriggerWrite = typeof TriggerWrite.Type

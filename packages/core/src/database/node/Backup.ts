@@ -312,7 +312,7 @@ export const restore = Effect.fnUntraced(function* <E, E2 = never>(
   // The bound of a later collection could cascade into an earlier one.
   for (const { name } of collections.slice(1)) yield* suspendBound(target, name)
   // First, because such a document may take the room or a unique key of the backup's.
-  if (drop) for (const each of collections) yield* deleteOthers(target, each)
+  const deleted = yield* Effect.forEach(drop ? collections : [], (it) => deleteOthers(target, it))
   const makeRoom = yield* Effect.cached(
     Effect.forEach(onConflict === "replace" ? collections : [], (each) => shrink(target, each))
   )
@@ -323,12 +323,13 @@ export const restore = Effect.fnUntraced(function* <E, E2 = never>(
   const writer = { ...target, execute } as Documents<E>
   return yield* Effect.forEach(
     collections,
-    Effect.fnUntraced(function* (each) {
+    Effect.fnUntraced(function* (each, at) {
       const { documents, name } = each
       yield* create(each)
       yield* suspendBound(target, name)
       const counts = yield* bulkLoad(writer, name, documents, { ...loading, onConflict })
-      return { collection: name, created: created.has(name), ...counts }
+      const dropped = drop ? { deleted: deleted[at]! } : {}
+      return { collection: name, created: created.has(name), ...counts, ...dropped }
     })
   )
 })
@@ -345,10 +346,11 @@ const deleteOthers = Effect.fnUntraced(function* <E, E2>(
   target: Documents<E>,
   { documents, name: collection }: Collection<E2>
 ) {
-  if ((yield* describe(target, collection)) === undefined) return
+  if ((yield* describe(target, collection)) === undefined) return 0
   const wanted = new Set(yield* Stream.runCollect(Stream.map(documents, ({ _id }) => _id)))
   const [query, timeout] = [{ collection, projection: { include: ["_id"] } }, "1 minute"] as const
   let cursor: string | undefined
+  let deleted = 0
   do {
     const { found, next } = yield* target.read(query, { cursor, limit: pageMax, timeout })
     const others = found
@@ -359,8 +361,10 @@ const deleteOthers = Effect.fnUntraced(function* <E, E2>(
         { _tag: "DeleteDocuments", collection, filter: { _id: { $in } } },
         { timeout, idempotencyKey: yield* newKey(swapKeyPrefix) }
       )
+    deleted += others.length
     cursor = next
   } while (cursor !== undefined)
+  return deleted
 })
 
 /** Frees the room that documents have taken since the backup. One that is refused, as for a unique key, waits for its turn. */

@@ -110,6 +110,7 @@ interface Note extends Required<Place>, Partial<Record<"before" | "after", Field
   /** By field: the sum of its increments, or NaN after any other write. */
   readonly sums: Map<string, number>
   readonly stamps: Set<string>
+  readonly steps: Record<string, number>
 }
 
 /** What the triggers of one request have written. */
@@ -348,6 +349,9 @@ const namedBy = (operation: DbOperation, stored: Fields = {}): Array<[string, st
   })
 }
 
+const differenceOf = (after: unknown, before: unknown) =>
+  typeof after === "number" && typeof before === "number" ? after - before : NaN
+
 /** In ms since 1970, if it is a time in one of the usual encodings. */
 const timeOf = (value: unknown) => {
   if (typeof value === "string")
@@ -404,7 +408,8 @@ const noting = (seen: Seen, mode: Mode, write: Write, trigger: Trigger): Write =
           id,
           before,
           sums: new Map(),
-          stamps: new Set()
+          stamps: new Set(),
+          steps: {}
         }
         for (const [field, operator, operand] of namedBy(operation, before)) {
           if (operator === "currentDate" || isNow(timeOf(operand))) note.stamps.add(field)
@@ -412,6 +417,8 @@ const noting = (seen: Seen, mode: Mode, write: Write, trigger: Trigger): Write =
             const step = operator === "inc" ? Number(operand) : NaN
             note.sums.set(field, (note.sums.get(field) ?? 0) + step)
             writers.set(`${collection}/${field}`, nameOf(trigger))
+            const amount = operator === "set" ? differenceOf(operand, before?.[field]) : step
+            if (amount) note.steps[field] = (note.steps[field] ?? 0) + amount
           }
         }
         const isDelete = mode === "replay" && operation._tag.startsWith("Delete")
