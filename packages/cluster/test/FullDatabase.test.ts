@@ -143,7 +143,7 @@ for (const [scope, limits] of [
     })
   )
 
-simulated("[WF130] a handler that gives up its wait for room counts as running again", () =>
+simulated("[WF130] a handler that may give up its wait for room keeps its slot", () =>
   Effect.gen(function* () {
     const Limited = Queue.make("limited", Schema.String, { maxAttempts: 1, limits: { running: 1 } })
     const { deploy, run } = yield* makeCloud({ maxBytes: 100_000 })
@@ -160,8 +160,8 @@ simulated("[WF130] a handler that gives up its wait for room counts as running a
     yield* deploy(Limited.consume(work) as never)
     for (const job of ["add", "b", "c"]) yield* run(Limited.offer(job))
     yield* (yield* run(Client)).collection(Notes).add(ballast)
-    yield* Effect.andThen(isFull.open, Effect.sleep("22 seconds"))
-    assert.equal(events.join(" "), "b add /b /add c")
+    yield* Effect.andThen(isFull.open, Effect.sleep("32 seconds"))
+    assert.equal(events.join(" "), "add /add b /b c")
   })
 )
 

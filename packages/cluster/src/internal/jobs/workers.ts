@@ -88,10 +88,12 @@ export const startWorkers = Effect.fnUntraced(function* (
     Effect.flatMap(CurrentJob, (job) => {
       if (job && node && mustWait(node.database, job)) return Effect.fail(new StillFull())
       const info = infoOf(id, attempts, job)
-      const handling = Effect.provideService(
-        attemptOf(who, () => handler(value, info), job?.occurrence?.schedule ?? id),
-        Worker,
-        attempts < maxAttempts ? endsAttempt : waitsOn(replace, job?.heldSlot)
+      const handling = Effect.withFiber((fiber) =>
+        Effect.provideService(
+          attemptOf(who, () => handler(value, info), job?.occurrence?.schedule ?? id),
+          Worker,
+          attempts < maxAttempts ? endsAttempt : waitsOn(replace, job?.heldSlot, fiber.id)
+        )
       )
       const running = job && hasLimits(policy) ? watched(definition, job, handling) : handling
       const ended = holds?.ended
@@ -112,9 +114,13 @@ type Replace = () => Effect.Effect<void>
 const nothing = () => Effect.void
 const endsAttempt = { free: Effect.die, resume: nothing }
 
-/** A last attempt that ended would fail its job. */
-const waitsOn = (replace: Replace, slot: Slot | undefined) => ({
-  free: () => Effect.andThen(replace(), slot?.lend ?? nothing),
+/** A last attempt that ended would fail its job. If a forked fiber waits, the handler may go on, and needs its slot. */
+const waitsOn = (replace: Replace, slot: Slot | undefined, handlerFiberId: number) => ({
+  free: () =>
+    Effect.andThen(
+      replace(),
+      Effect.withFiber(({ id }) => (slot && id === handlerFiberId ? slot.lend() : Effect.void))
+    ),
   resume: slot?.regain ?? nothing
 })
 
