@@ -140,7 +140,7 @@ simulated("[WF52] runs shrink for the room of the database too, and a warning sa
     const { deploy, logs, run } = yield* makeCloud({ maxBytes: 50_000 })
     yield* deploy(echo())
     assert.isTrue((yield* run(runEchoes("ok", 40))).every(({ _tag }) => _tag === "Success"))
-    assert.match(logs[0]!, /take 5\d % of the room that the database has.*set keepFinished/)
+    assert.match(logs[0]!, /is 5\d % of the room that other data leaves.*set keepFinished/)
   })
 )
 

@@ -159,7 +159,7 @@ const advance = Effect.fnUntraced(function* (
         "skipped occurrences",
         schedule.name,
         () =>
-          `${subject()} keeps skipping occurrences, because its latest job has not ended; see distri queues list ${schedule.name}`
+          `${subject()} keeps skipping occurrences, because its latest job has not ended; see distri queues list ${schedule.name} --state pending`
       )
     return yield* update({ set: { ...next, lastAt: schedule.lastAt! }, inc: { skipped: 1 } })
   }

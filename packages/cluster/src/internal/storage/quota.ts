@@ -49,7 +49,7 @@ export const makeMeasure = Effect.fnUntraced(function* (bytesMax: number) {
 const warningOf = ({ bytes, fill }: Space, bytesMax: number, isDeleting: boolean) => {
   const cure = `retry or delete failed work, ${isDeleting ? "shorten" : "set"} keepFinished of ClusterDistri.layer, which deletes finished work`
   return fill > bytes / bytesMax
-    ? `workflows, messages and queues take ${Math.floor(100 * fill)} % of the room that the database has for them, and at 100 % all writes that add data are refused; ${cure}, or raise databaseLimits or the memory of each node`
+    ? `workflows, messages and queues take ${bytes} bytes, which is ${Math.floor(100 * fill)} % of the room that other data leaves them, and at 100 % all writes that add data are refused; delete other data, ${cure}, or raise databaseLimits or the memory of each node`
     : `workflows, messages and queues take ${bytes} of ${bytesMax} bytes, and new ones are refused at that limit; ${cure}, or raise bytesMax`
 }
 
