@@ -9,17 +9,19 @@ export type OutageLog = <A, E>(search: Effect.Effect<A, E>) => Effect.Effect<A, 
 
 /** `what` names the subscriptions in the warning. */
 export const makeOutageLog = (what: string): OutageLog => {
-  let overdue = 0
-  const report = Effect.acquireUseRelease(
-    Effect.suspend(() =>
-      overdue++ > 0
-        ? Effect.void
-        : Effect.logWarning(
-            `the ${what} of this client stand still, unserved for 10 s; check its network and login, and "distri stats" for a majority and heavy users`
-          )
-    ),
-    () => Effect.never,
-    () => Effect.sync(() => overdue--)
-  )
-  return (search) => Effect.raceFirst(search, Effect.delay(report, warnAfter))
+  let [searching, hasWarned] = [0, false]
+  const report = Effect.suspend(() => {
+    if (hasWarned) return Effect.never
+    hasWarned = true
+    return Effect.logWarning(
+      `the ${what} of this client stand still, unserved for 10 s; check its network and login, and "distri stats" for a majority and heavy users`
+    ).pipe(Effect.andThen(Effect.never))
+  })
+  // The outage lasts while any subscription searches, also one that has noticed it late.
+  return (search) =>
+    Effect.acquireUseRelease(
+      Effect.sync(() => searching++),
+      () => Effect.raceFirst(search, Effect.delay(report, warnAfter)),
+      () => Effect.sync(() => (hasWarned = --searching > 0 && hasWarned))
+    )
 }
