@@ -324,7 +324,7 @@ const restoreIntoRunningCloud = Effect.fnUntraced(function* (
     COLLECTION: ({ collection }) => collection,
     ADDED: ({ added }) => added,
     REPLACED: ({ replaced }) => replaced,
-    ...(options.drop ? { DELETED: ({ deleted }) => deleted } : { KEPT: ({ kept }) => kept }),
+    ...(options.drop ? { DELETED: ({ deleted = 0 }) => deleted } : { KEPT: ({ kept }) => kept }),
     DEFINITION: ({ created }) => (created ? "created" : "unchanged")
   })
 }, Effect.provide(clientLayer))

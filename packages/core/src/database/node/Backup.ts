@@ -5,14 +5,13 @@
  * A backup is a snapshot of the database, in the format that nodes send each other. The service `TakeBackup`
  * and `Database.backup` produce one. The option `restore` of `CloudNode` bootstraps a new cloud from one.
  */
-import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import { applyBatch } from "@distri/store/apply/apply"
 import type { CreateCollection } from "@distri/store/command/Command"
 import * as CommandCodec from "@distri/store/command/CommandCodec"
-import { batchMax, forgetMax, pageMax } from "@distri/store/command/Limits"
+import { forgetMax } from "@distri/store/command/Limits"
 import {
   CollectionExists,
   CollectionNotFound,
@@ -27,7 +26,6 @@ import { digest } from "@distri/store/state/Digest"
 import { keysOf } from "@distri/store/state/IndexKeys"
 import { empty, type State } from "@distri/store/state/State"
 import * as Tree from "@distri/store/tree/Tree"
-import { jsonBytes } from "@distri/store/value/Canonical"
 import { equals } from "@distri/store/value/Compare"
 import type { LogIndex, LogTime } from "@distri/store/value/LogIndex"
 import type { Document } from "@distri/store/value/Value"
@@ -37,13 +35,13 @@ import { inspectFolder } from "../../log/storage/Recovery.ts"
 import * as Options from "../../Options.ts"
 import * as Sha256 from "../../sha256.ts"
 import { bulkLoad, type LoadOptions, loadOptions, newKey } from "../caller/BulkLoad.ts"
-import { upsertOf } from "../caller/internal/replacePlan.ts"
 import { DatabaseFull, type ReadError, type WriteError } from "../protocol/DatabaseError.ts"
 import type { Documents } from "../protocol/Documents.ts"
-import { declaredKeyPrefix, swapKeyPrefix } from "../protocol/internal/swapKey.ts"
+import { declaredKeyPrefix } from "../protocol/internal/swapKey.ts"
 import { FileRecords, referencesIn } from "./internal/fileRecords.ts"
 import { mentionedIds } from "./internal/mentionedIds.ts"
 import { decodeAll } from "./internal/replica.ts"
+import { deleteOthers, shrink } from "./internal/restoreRoom.ts"
 import { sizerFor } from "./internal/sizer.ts"
 import * as Snapshots from "./internal/snapshots.ts"
 import { isSystemCollection, liftBound, schedulesCollection } from "./internal/systemCollections.ts"
@@ -312,7 +310,11 @@ export const restore = Effect.fnUntraced(function* <E, E2 = never>(
   // The bound of a later collection could cascade into an earlier one.
   for (const { name } of collections.slice(1)) yield* suspendBound(target, name)
   // First, because such a document may take the room or a unique key of the backup's.
-  const deleted = yield* Effect.forEach(drop ? collections : [], (it) => deleteOthers(target, it))
+  const deleted = yield* Effect.forEach(drop ? collections : [], (each) =>
+    Effect.flatMap(describe(target, each.name), (stored) =>
+      stored ? deleteOthers(target, each) : Effect.succeed(0)
+    )
+  )
   const makeRoom = yield* Effect.cached(
     Effect.forEach(onConflict === "replace" ? collections : [], (each) => shrink(target, each))
   )
@@ -328,7 +330,7 @@ export const restore = Effect.fnUntraced(function* <E, E2 = never>(
       yield* create(each)
       yield* suspendBound(target, name)
       const counts = yield* bulkLoad(writer, name, documents, { ...loading, onConflict })
-      const dropped = drop ? { deleted: deleted[at]! } : {}
+      const dropped: { deleted?: number } = drop ? { deleted: deleted[at]! } : {}
       return { collection: name, created: created.has(name), ...counts, ...dropped }
     })
   )
@@ -337,52 +339,6 @@ export const restore = Effect.fnUntraced(function* <E, E2 = never>(
 /** The stored definition, or undefined if the collection is missing. @internal */
 export const describe = <E>(target: Documents<E>, collection: string) =>
   Effect.catchIf(target.describe(collection), Schema.is(CollectionNotFound), () => Effect.undefined)
-
-/**
- * Not a drop of the collection: until its documents were back, their schedules and files would lack an owner (BK34).
- * A document that refers to a deleted one may be replaced next, so these deletes have the key that never cascades.
- */
-const deleteOthers = Effect.fnUntraced(function* <E, E2>(
-  target: Documents<E>,
-  { documents, name: collection }: Collection<E2>
-) {
-  if ((yield* describe(target, collection)) === undefined) return 0
-  const wanted = new Set(yield* Stream.runCollect(Stream.map(documents, ({ _id }) => _id)))
-  const [query, timeout] = [{ collection, projection: { include: ["_id"] } }, "1 minute"] as const
-  let cursor: string | undefined
-  let deleted = 0
-  do {
-    const { found, next } = yield* target.read(query, { cursor, limit: pageMax, timeout })
-    const others = found
-      .map(({ document }) => String(document["_id"]))
-      .filter((id) => !wanted.has(id))
-    for (const $in of Arr.chunksOf(others, batchMax))
-      yield* target.execute(
-        { _tag: "DeleteDocuments", collection, filter: { _id: { $in } } },
-        { timeout, idempotencyKey: yield* newKey(swapKeyPrefix) }
-      )
-    deleted += others.length
-    cursor = next
-  } while (cursor !== undefined)
-  return deleted
-})
-
-/** Frees the room that documents have taken since the backup. One that is refused, as for a unique key, waits for its turn. */
-const shrink = <E, E2>(target: Documents<E>, { documents, name }: Collection<E2>) =>
-  documents.pipe(
-    Stream.mapEffect(
-      Effect.fnUntraced(
-        function* (document) {
-          const stored = yield* target.get(name, document._id)
-          if (stored._tag === "Some" && jsonBytes(stored.value.document) > jsonBytes(document))
-            yield* target.execute({ _tag: "Batch", operations: [upsertOf(name, document)] })
-        },
-        (effect) => Effect.ignore(effect)
-      ),
-      { concurrency: 32 }
-    ),
-    Stream.runDrain
-  )
 
 /** Stops the collection's bound, which would delete restored documents. Returns whether it had one (KP7). @category combinators */
 export const suspendBound = <E>(
