@@ -13,6 +13,7 @@ import {
   RestoreDocuments,
   type TriggerWrite
 } from "@distri/core/cloud/RestoreServices"
+import { isSystemCollection } from "@distri/core/database/node/internal/systemCollections"
 import { InvalidCommand } from "@distri/store/command/Refusal"
 import type { Decoded } from "@distri/store/value/Json"
 import * as Packed from "@distri/store/value/Packed"
@@ -79,7 +80,9 @@ export const sparing = (
       const outside = repeated.filter((it) => !it.id || !Plan.restores(part, it.collection, it.id))
       for (const { collection: target, id, trigger } of outside)
         return yield* choose(
-          `the trigger ${trigger} would write ${id ? `"${id}" of ` : ""}${target}, which is not restored, in a way that counts again with each restore`,
+          isSystemCollection(target)
+            ? `the trigger ${trigger} would add a job or an event again with each restore`
+            : `the trigger ${trigger} would write ${id ? `"${id}" of ` : ""}${target}, which is not restored, in a way that counts again with each restore`,
           Arr.dedupe(outside.map((it) => it.trigger))
         )
     }

@@ -1,6 +1,6 @@
 /** A restore that is repeated ends as one that ran once. */
 // @module-tag long
-import { Collection, Database, db } from "@distri/core"
+import { Collection, Database, db, Topic } from "@distri/core"
 import { DistriNode } from "@distri/node"
 import { assert, it } from "@effect/vitest"
 import { Context, Effect, Layer, Logger, Schedule, Schema } from "effect"
@@ -111,6 +111,56 @@ it.live(
       assert.equal(yield* payloads, `["old"]`)
       yield* Effect.andThen(plan("new"), restore)
       assert.equal(yield* payloads, `["new"]`)
+    })
+)
+
+class Welcomed extends Topic.make("Welcomed", Schema.String) {}
+class Mails extends Queue.make("mails", Schema.String) {}
+class Members extends Collection.make("members", {
+  document: Struct({ _id }),
+  triggers: ["mail"]
+}) {}
+
+it.live(
+  "[BK39] a trigger does not send its job or its event again, unless it has withdrawn that",
+  () =>
+    Effect.gen(function* () {
+      const delayed = { delay: "1 day" } as const
+      for (const [onAdd, onDelete] of [
+        [(id: string) => Welcomed.publish(id)],
+        [(id: string) => Mails.offer(id, delayed)],
+        [(id: string) => Mails.offer(id, { ...delayed, id, ifExists: "keep" }), Mails.withdraw]
+      ] as const) {
+        const mail = Members.trigger(
+          "mail",
+          ({ after, id }) =>
+            Effect.asVoid(
+              Effect.orDie<unknown, unknown, any>(
+                after ? onAdd(id) : (onDelete?.(id) ?? Effect.void)
+              )
+            ) as never
+        )
+        const { context, error, succeed } = yield* startNode(
+          { collections: [Members] },
+          mail as never
+        )
+        yield* ClusterDistri.layer().pipe(
+          Layer.provide([Layer.succeedContext(context), DistriNode.layer, Logger.layer([])]),
+          Layer.build
+        )
+        const sent = Effect.map(Context.get(context, Database).collections, (all) =>
+          all
+            .filter(({ name }) => /-(jobs|events-v1)$/.test(name))
+            .reduce((sum, it) => sum + it.documents, 0)
+        )
+        const file = `${yield* newFolder}/backup`
+        const line = `restore ${file} --collection members`
+        for (const step of [`db add members {"_id":"m"}`, `backup ${file}`, "db delete members m"])
+          yield* succeed(step)
+        if (!onDelete) assert.include(yield* error(line), "would add a job or an event again")
+        yield* succeed(onDelete ? line : `${line} --skip-trigger members.mail`)
+        assert.equal(yield* sent, 1)
+      }
     })
 )
 

@@ -361,13 +361,29 @@ const timeOf = (value: unknown) => {
   return typeof value === "number" || isDate(value as Value) ? Number(value) : NaN
 }
 
+const rowsOf = ({ rows }: Seen, collection: string) => {
+  if (!rows.has(collection))
+    rows.set(collection, { collection, adds: false, deletes: false, isMatch: false, parents: [] })
+  return rows.get(collection)!
+}
+
 /** A replay skips each write, which would often collide with its own earlier result. */
 const noting = (seen: Seen, mode: Mode, write: Write, trigger: Trigger): Write =>
   asWrite(
     Effect.fnUntraced(function* (definition, operation) {
       const [{ collection }, { notes, writers }] = [definition, seen]
-      if (isSystemCollection(collection)) return yield* write(definition, operation)
       const tx = yield* CurrentTransaction
+      if (isSystemCollection(collection)) {
+        // A job or an event matters only in that a repeated restore may add it again.
+        const start = tx.changes.length
+        const result = yield* write(definition, operation)
+        for (const change of tx.changes.slice(start))
+          if (change.kind === "added") {
+            writers.set(`${change.collection}/_id`, nameOf(trigger))
+            rowsOf(seen, change.collection)
+          }
+        return result
+      }
       const { adds, found, ids } = yield* targetsOf(definition, operation)
       const stored = new Map(found.map(({ document }) => [document._id, document]))
       const start = tx.changes.length
@@ -380,14 +396,7 @@ const noting = (seen: Seen, mode: Mode, write: Write, trigger: Trigger): Write =
         seen.changes.add(change)
         if (change.kind !== "updated") writers.set(`${change.collection}/_id`, nameOf(trigger))
       }
-      const rows = seen.rows.get(collection) ?? {
-        collection,
-        adds: false,
-        deletes: false,
-        isMatch: false,
-        parents: []
-      }
-      seen.rows.set(collection, rows)
+      const rows = rowsOf(seen, collection)
       rows.adds ||= adds
       rows.deletes ||= operation._tag.startsWith("Delete")
       for (const each of adds
