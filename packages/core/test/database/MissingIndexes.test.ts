@@ -97,6 +97,15 @@ simulated("[DB88] db refuses an unlisted collection that lacks a restriction", (
   }).pipe(Effect.provide(Base))
 )
 
+simulated("[DB88] so it does if the node lists another definition, which lacks it too", () =>
+  Effect.gen(function* () {
+    const { client } = yield* start({ collections: [Collection.make("items", { document })] })
+    for (const service of [Read, Write])
+      assert.isFalse(yield* Effect.isSuccess(client.call(service, undefined)))
+    assert.equal(yield* client.collection(Items).count(), 0, "a client may be of another release")
+  }).pipe(Effect.provide(Base))
+)
+
 const until = DateTime.toDate(DateTime.makeUnsafe(8e12))
 const item = (_id: string) => ({ _id, code: _id, until })
 

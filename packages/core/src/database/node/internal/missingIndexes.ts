@@ -62,15 +62,23 @@ const neededNow = (stored: Description, definition: Declared): Declared =>
 
 const none: ReadonlyArray<MissingIndex> = []
 
+/** Whether the node's own declaration decides. A client's definition may be of another release, so it always does then. */
+const isListed = ({ listed }: References, definition: Declared) => {
+  const own = listed.get(definition.collection)
+  if (own === undefined) return false
+  if (own === definition || !("document" in definition)) return true
+  return missingIn(own, restrictionsOf(definition)).length === 0
+}
+
 /** The restrictions that an unlisted collection lacks (DB88). Without `refuses` if it does not exist. */
 const lackingIn = (
   state: State,
-  { listed }: References,
+  references: References,
   definition: Declared,
   isExempt: (index: { readonly name: string }) => boolean = () => false
 ): ReadonlyArray<MissingIndex> => {
   const { collection } = definition
-  if (listed.has(collection) || collection.startsWith(systemPrefix)) return none
+  if (isListed(references, definition) || collection.startsWith(systemPrefix)) return none
   const stored = storedIn(state, definition as Any)
   const missing = missingIn(stored ?? { indexes: [] }, restrictionsOf(definition))
   if (stored === undefined || missing.length === 0) return missing
@@ -91,7 +99,7 @@ export const findLacking = (
   definition: Any,
   mayWrite: boolean
 ): Error | undefined => {
-  if (references.listed.has(definition.collection)) return undefined
+  if (isListed(references, definition)) return undefined
   // `db` enforces these itself (DB70).
   const isOfDb = (index: { readonly name: string }) =>
     uniqueOnSupplied(definition).some((each) => each.name === index.name)
