@@ -74,8 +74,12 @@ const probe = Effect.fnUntraced(function* <A>(
         filter: Packed.encode(filter)
       } as const
       const { outcome, ...writes } = yield* call(RestoreDocuments, request, { timeout: "1 minute" })
-      all.push(writes)
-      if (batch.length === 1 || Result.isSuccess(outcome)) continue
+      if (batch.length === 1 || Result.isSuccess(outcome)) {
+        all.push(writes)
+        continue
+      }
+      // The halves make these steps again.
+      all.push({ ...writes, written: writes.written.map((each) => ({ ...each, steps: {} })) })
     }
     batches.push(...Arr.split(batch, 2))
   }

@@ -115,6 +115,8 @@ interface Note extends Required<Place>, Partial<Record<"before" | "after", Field
 
 /** What the triggers of one request have written. */
 interface Seen {
+  /** The run of the edit that has made these writes. A conflict leads to another. */
+  tx?: Transaction
   /** By collection and id. */
   readonly notes: Map<string, Note>
   readonly rows: Map<string, Types.DeepMutable<Rows>>
@@ -373,6 +375,8 @@ const noting = (seen: Seen, mode: Mode, write: Write, trigger: Trigger): Write =
     Effect.fnUntraced(function* (definition, operation) {
       const [{ collection }, { notes, writers }] = [definition, seen]
       const tx = yield* CurrentTransaction
+      if (seen.tx !== tx) for (const each of [notes, writers, seen.changes, seen.rows]) each.clear()
+      seen.tx = tx
       if (isSystemCollection(collection)) {
         // A job or an event matters only in that a repeated restore may add it again.
         const start = tx.changes.length
