@@ -4,8 +4,8 @@ import { assert, it } from "@effect/vitest"
 import { withSharedServer } from "../../../harness/postgres/sharedServer.ts"
 import { check, checkOnPostgres, generate, report } from "./tenants/search.ts"
 
-/** They have found a count that a restore doubled, a lost schedule, and an update of a deleted task. */
-const seeds = [6, 13, 16]
+/** They have found a doubled count, an update of a deleted task, a lost schedule, and a probe that ran twice. */
+const seeds = [6, 16, 30, 118]
 
 it.each(seeds)(
   "[TG16] [TG18] triggers, cascades, schedules, imports and restores agree with the model, seed %i",
