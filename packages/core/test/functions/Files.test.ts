@@ -263,7 +263,11 @@ withBothSweepers(
 )
 
 test("[FI4] what the system has read is not its user's to attach", function* () {
-  const Open = Collection.make(Albums.collection, { document: Albums.document, open: true })
+  const Open = Collection.make(Albums.collection, {
+    document: Albums.document,
+    expires: "until",
+    open: true
+  })
   const { call, send } = yield* start({ collections: [Open] })
   const file = yield* send("of ada")
   yield* call(Save, { _id: "a", photos: [file] })
@@ -273,7 +277,12 @@ test("[FI4] what the system has read is not its user's to attach", function* () 
 
 test("[TG19] a trigger may copy the files of the documents that it gets", function* () {
   const { document } = Albums
-  const Versioned = Collection.make(Albums.collection, { document, triggers: ["copy"], open: true })
+  const Versioned = Collection.make(Albums.collection, {
+    document,
+    expires: "until",
+    triggers: ["copy"],
+    open: true
+  })
   const Versions = Collection.make("versions", { document, open: true })
   const copy = Versioned.trigger("copy", function* ({ after, before }) {
     if (before && after)
