@@ -280,7 +280,7 @@ test("[TG19] a trigger may copy the files of the documents that it gets", functi
   const Versioned = Collection.make(Albums.collection, {
     document,
     expires: "until",
-    triggers: ["copy"],
+    triggers: [{ name: "copy", on: ["update"] }],
     open: true
   })
   const Versions = Collection.make("versions", { document, open: true })
