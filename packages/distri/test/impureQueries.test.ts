@@ -27,6 +27,7 @@ import {
 } from "effect"
 import { RpcGroup } from "effect/rpc"
 import { randomBytes, randomUUID } from "node:crypto"
+import { types } from "node:util"
 import { Base, startClient } from "../../harness/cloud.ts"
 import { simulated } from "../../harness/simulated.ts"
 import { long } from "../../harness/tags.ts"
@@ -165,6 +166,8 @@ it.live("[FN64] a process wraps the globals only while it has a node with querie
     const countWrapped = Effect.sync(() => {
       assert.instanceOf(new Date(), Date)
       assert.strictEqual(new Date().constructor, Date)
+      assert.strictEqual(Date.UTC(1970, 0, 1, 0, 0, 1), 1000)
+      assert.isFalse(types.isProxy(Date), "a proxy slows down instanceof")
       return globals().filter((each, at) => each !== before[at]).length
     })
     const node = appOf([])({ listen: "127.0.0.1:0", drainTimeout: 0, leaveOnStop: false })

@@ -106,16 +106,7 @@ const makeWatch = (report: Report) => (context: Context.Context<never>, query: s
  * @internal
  */
 export const watchGlobals = (nodeCrypto: object): (() => void) => {
-  const watchedDate = new Proxy(Date, {
-    apply: (target) => {
-      noteCall("Date()", "time")
-      return target()
-    },
-    construct: (target, args, newTarget) => {
-      if (args.length === 0) noteCall("new Date()", "time")
-      return Reflect.construct(target, args, newTarget)
-    }
-  })
+  const watchedDate = watchDate(Date)
   const restorers = [
     ...watchMethods(Date, "Date", "time", ["now"]),
     ...watchMethods(Reflect.get(globalThis, "performance"), "performance", "time", ["now"]),
@@ -134,6 +125,17 @@ export const watchGlobals = (nodeCrypto: object): (() => void) => {
     replace(globalThis, "Date", watchedDate)
   ]
   return () => restorers.forEach((restore) => restore())
+}
+
+/** Not a proxy, which would make each `instanceof Date` of the process thirty times slower. */
+const watchDate = (original: DateConstructor): object => {
+  function Date(...args: Array<unknown>): unknown {
+    if (new.target === undefined) return (noteCall("Date()", "time"), original())
+    if (args.length === 0) noteCall("new Date()", "time")
+    return Reflect.construct(original, args, new.target)
+  }
+  Date.prototype = original.prototype
+  return Object.setPrototypeOf(Date, original)
 }
 
 const noteCall = (name: string, kind: Kind): void =>
