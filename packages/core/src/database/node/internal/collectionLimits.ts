@@ -43,7 +43,7 @@ export const make = Effect.fnUntraced(function* (replica: Replica, pacer: Pacer,
 
   return {
     appliesTo: ({ kind, proposals }) =>
-      kind === "single" && proposals[0]!.command.sender._tag === "Key",
+      kind === "single" && proposals[0]?.command.sender._tag === "Key",
     run: (batch, next) =>
       Effect.flatMap(next(batch), (results) => {
         const result = results[0]!
