@@ -37,11 +37,13 @@ export interface Attempt {
 /** `handler` gets Distri's calls of the program, and `db` the program's calls of `db`, `publish` and `offer`. */
 export const Witness = Context.Reference<
   | (Record<"handler" | "db", Intermediary> & {
-      readonly write: WriteWitness
+      readonly write?: WriteWitness
       /** Returns what to call when the attempt ends. */
       readonly attempt?: (attempt: Attempt) => () => void
       /** The mutations that have left a write unrun. If it is present, a `WriteCounter` witnesses the others. */
       readonly traced?: WeakSet<object>
+      /** In place of `write`, for a witness that needs no trace. */
+      readonly count?: (effect: Run) => Run
     })
   | undefined
 >("@distri/core/functions/Witness", { defaultValue: () => undefined })
@@ -55,7 +57,7 @@ export class WriteCounter {
   handler: Intermediary = passOn
   db: Intermediary = passOn
 
-  write(_name: string, effect: Run): Run {
+  count(effect: Run): Run {
     let hasRun = false
     this.unrun += 1
     return Effect.suspend(() => {
@@ -86,7 +88,7 @@ export const witnessedWrite = <F extends (...args: never) => unknown>(name: stri
     const effect = call(...args) as Run
     const fiber = Fiber.getCurrent()
     const witness = fiber?.getRef(Witness)
-    if (witness instanceof WriteCounter) return witness.write(name, effect)
+    if (witness?.count) return witness.count(effect)
     const write = fiber ? witness?.write : outsideFibers.values().next().value
     return write === undefined ? effect : write(name, effect, new Error())
   }) as F
