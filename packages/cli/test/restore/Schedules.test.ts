@@ -1,5 +1,5 @@
 // @module-tag long
-import { Backup, Collection, Database } from "@distri/core"
+import { Backup, bulkLoad, Collection, Database } from "@distri/core"
 import { DistriNode } from "@distri/node"
 import { assert, it } from "@effect/vitest"
 import { Context, Effect, Layer, Logger, Schedule, Schema, Stream } from "effect"
@@ -112,6 +112,23 @@ it.live("[BK35] refuses a swap of unique keys during which an owner would be abs
     yield* succeed(`db update monitors m0 {"rank":999}`)
     yield* succeed(`${restore} --all --drop`)
     assert.equal(yield* schedules, "a100,m7200")
+  })
+)
+
+it.live("[BK35] a node refuses such a swap of bulkLoad", () =>
+  Effect.gen(function* () {
+    const { context, plan, schedules } = yield* start
+    const { documents } = Context.get(context, Database)
+    const rotate = (by: number) => {
+      const rows = rotated(by)
+        .stdin.split("\n")
+        .map((line) => JSON.parse(line))
+      return bulkLoad(documents, "monitors", Stream.fromIterable(rows), { onConflict: "replace" })
+    }
+    yield* Effect.all([rotate(0), rotate(1), plan("m0", 200), plan("m119", 300)])
+    assert.include((yield* Effect.flip(rotate(2))).message, "could delete its schedules")
+    assert.equal(yield* documents.count("monitors"), 122)
+    assert.equal(yield* schedules, "a100,m0200,m119300")
   })
 )
 

@@ -297,7 +297,7 @@ const startParts = Effect.fnUntraced(function* (options: Options) {
   const { documents: external } = yield* ReplicatedLog
   const limits = limitsOf(options, external !== undefined, (yield* CloudCapacity)?.current)
   replica.subscribe(limits.heap.observe)
-  const writes = yield* Writes.make(replica, limits, options.maxScanned)
+  const writes = yield* Writes.make(replica, reads, limits, options.maxScanned)
   const watches = yield* Watch.make({ ...reads, changes, replica, home, external })
   yield* Effect.forkScoped(logSnapshots.makeRoomWhenFull(replica.state))
   yield* Effect.forkScoped(logSnapshots.writeWhenRequested(replica.state))

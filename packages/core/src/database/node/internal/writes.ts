@@ -30,11 +30,13 @@ import type { Slot } from "./cascadeGate.ts"
 import * as Checks from "./checks.ts"
 import * as GeneratedKeys from "./generatedKeys.ts"
 import type { Limits } from "./limits.ts"
+import { refuseOwners } from "./ownerSwaps.ts"
+import type { Reads } from "./reads.ts"
 import * as Pacer from "../../caller/internal/pacer.ts"
 import * as Propose from "./propose.ts"
 import { fingerprintOf } from "../../protocol/internal/requestHash.ts"
 import { refuse, reject } from "../../protocol/internal/refusals.ts"
-import { declaredKeyPrefix } from "../../protocol/internal/swapKey.ts"
+import { declaredKeyPrefix, swapKeyPrefix } from "../../protocol/internal/swapKey.ts"
 import { storedDefinition } from "../../collection/internal/createCollection.ts"
 import { CurrentReferences } from "./references.ts"
 import type { Replica } from "./replica.ts"
@@ -66,6 +68,7 @@ export interface Writes {
 
 export const make = Effect.fnUntraced(function* (
   replica: Replica,
+  { read }: Reads,
   limits: Limits,
   maxScanned?: number
 ): Effect.fn.Return<Writes, never, ReplicatedLog | SecureRandom.SecureRandom | Scope.Scope> {
@@ -116,6 +119,8 @@ export const make = Effect.fnUntraced(function* (
         const declared = listed.get(operation.collection)
         if (declared) operation = { _tag: "CreateCollection", ...storedDefinition(declared) }
       }
+      if (operation._tag === "Batch" && key.startsWith(swapKeyPrefix))
+        return Effect.andThen(refuseOwners(read, operation), write(operation, key, timeout, caller))
       // A key of the form `session/ID/SEQ` retries a write of a session.
       const ticket = WriteSession.ticketOf(key)
       if (ticket === undefined) return write(operation, key, timeout, caller)
