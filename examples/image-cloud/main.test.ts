@@ -97,7 +97,7 @@ describe("input that cannot be used", () => {
       )
       const args = ["--mode", "client", "--ips", listener.address]
       const { status, stderr } = yield* command.run("main.ts", ...args)
-      assert.match(stderr, /protocol differs.*9 \(release 9\.0\.0\).*run the same release/)
+      assert.match(stderr, /protocol differs.*9 \(release 9\.0\.0\).*upgrade the older side/)
       assert.strictEqual(status, 1)
     })
   )

@@ -29,11 +29,10 @@ it("makes a client's key, and prints nothing else: it may go into a file", async
   const folder = fs.mkdtempSync(path.join(tmpdir(), "distri-key-"))
   try {
     const key = path.join(folder, "cloud.key")
-    fs.writeFileSync(key, Buffer.alloc(32, 7).toString("base64"), { mode: 0o644 })
+    fs.writeFileSync(key, Buffer.alloc(32, 7).toString("base64"), { mode: 0o600 })
     const made = await distri("client web", key)
     assert.match(made.stdout, /^-----BEGIN PRIVATE KEY-----\n[^]*-----END CERTIFICATE-----\n$/)
-    assert.match(made.stderr, /every user of this machine can read/)
-    assert.strictEqual(made.status, 0)
+    assert.deepEqual([made.status, made.stderr], [0, ""])
     const client = await distri("client other", made.stdout)
     assert.match(client.stderr, /is the key of the client web; only the cloud key can sign/)
   } finally {
