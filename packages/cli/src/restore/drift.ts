@@ -9,7 +9,7 @@ import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import { failCommand } from "../Program.ts"
 import * as Plan from "./plan.ts"
-import { replay } from "./probes.ts"
+import { changesIn, replay } from "./probes.ts"
 import type { Upgrade } from "./upgrading.ts"
 
 interface Request {
@@ -79,16 +79,6 @@ export const refuse = Effect.fnUntraced(function* (request: Request) {
       )
   }
 })
-
-/** Each document that differs from the backup, with its version there. */
-const changesIn = ({ newer, same, source }: Plan.Plan) =>
-  Stream.concat(
-    Stream.map(Stream.fromIterable(newer), (id) => ({ id })),
-    source.documents.pipe(
-      Stream.filter(({ _id }) => !same.has(_id)),
-      Stream.map((before) => ({ id: before._id, before }))
-    )
-  )
 
 /** A sum of fractions depends on the order of its terms. */
 const isClose = (a: number, b: number) =>

@@ -11,6 +11,7 @@ import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import * as Stream from "effect/Stream"
 import type { Checked } from "../db/dataPath.ts"
+import type { Plan } from "./plan.ts"
 
 export type Writes = Pick<(typeof RestoreDocuments.successSchema)["Type"], "rows" | "written">
 
@@ -50,8 +51,24 @@ export const trace = Effect.fnUntraced(function* <E>(
   })
 })
 
-export const replay = (collection: string, all: Replay["changes"], filter?: Fields) =>
-  probe(all, (changes) => ({ _tag: "Replay", collection, changes }), filter)
+type Change = Replay["changes"][number]
+
+/** The changes of an inner list stay in one request. */
+export const replay = (
+  collection: string,
+  all: ReadonlyArray<Change | ReadonlyArray<Change>>,
+  filter?: Fields
+) => probe(all, (batch) => ({ _tag: "Replay", collection, changes: batch.flat() }), filter)
+
+/** Each document that differs from the backup, with its version there. */
+export const changesIn = ({ newer, same, source }: Plan) =>
+  Stream.concat(
+    Stream.map(Stream.fromIterable(newer), (id) => ({ id })),
+    source.documents.pipe(
+      Stream.filter(({ _id }) => !same.has(_id)),
+      Stream.map((before) => ({ id: before._id, before }))
+    )
+  )
 
 const requestMaxBytes = 600 * 1024
 
@@ -66,7 +83,7 @@ const probe = Effect.fnUntraced(function* <A>(
   for (const batch of batches) {
     const given = toEdit(batch)
     const edit = Packed.encode(given as Value)
-    if (batch.length === 1 || edit.length < requestMaxBytes) {
+    if (batch.length <= 1 || edit.length < requestMaxBytes) {
       const request = {
         edit,
         mode: given._tag === "Replay" ? "replay" : "probe",
@@ -74,7 +91,7 @@ const probe = Effect.fnUntraced(function* <A>(
         filter: Packed.encode(filter)
       } as const
       const { outcome, ...writes } = yield* call(RestoreDocuments, request, { timeout: "1 minute" })
-      if (batch.length === 1 || Result.isSuccess(outcome)) {
+      if (batch.length <= 1 || Result.isSuccess(outcome)) {
         all.push(writes)
         continue
       }

@@ -16,14 +16,17 @@ import {
   type Rows,
   type TriggerWrite
 } from "@distri/core/cloud/RestoreServices"
+import { idsAt } from "@distri/core/functions/references/clearing"
 import { batchMax } from "@distri/store/command/Limits"
 import type { Fields } from "@distri/store/value/Value"
 import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
-import type { Checked } from "../db/dataPath.ts"
+import { type Checked, matchesOf } from "../db/dataPath.ts"
+import * as Deletions from "../db/deletions.ts"
 import { failCommand } from "../Program.ts"
 import * as Drift from "./drift.ts"
+import * as Guarded from "./guarded.ts"
 import * as Plan from "./plan.ts"
 import { replay, trace, type Writes } from "./probes.ts"
 import { sparing } from "./sparing.ts"
@@ -72,7 +75,7 @@ export const examine = Effect.fnUntraced(function* (request: Request, wanted: Pa
   if (!(yield* isConcerned(request, wanted))) return { client, part: wanted }
   const upgrade = yield* Upgrading.make
   const firing = yield* compareFiring(request, upgrade)
-  const derived = yield* findDerived(request, firing, wanted)
+  const derived = yield* findDerived(request, upgrade, firing, wanted)
   const part = yield* Effect.forEach(wanted, (changes) =>
     withoutDerived(upgrade, changes, derived.get(changes.source.name)!)
   )
@@ -94,8 +97,10 @@ export const examineFields = Effect.fnUntraced(function* (
   const client = yield* Client
   if (!(yield* isConcerned(request, [changes]))) return client
   const { name } = changes.source
-  const firing = yield* compareFiring(request, yield* Upgrading.make)
-  const derived = yield* findDerived(request, firing, [changes])
+  const upgrade = yield* Upgrading.make
+  const derived = yield* findDerived(request, upgrade, yield* compareFiring(request, upgrade), [
+    changes
+  ])
   for (const [id, { cause, kept, lasting }] of derived.get(name)!)
     for (const field of Arr.intersection([...(kept ?? []), ...lasting], fields))
       return yield* failCommand(
@@ -134,11 +139,20 @@ const compareFiring = ({ backup, checked, firing }: Request, upgrade: Upgrading.
 
 const findDerived = Effect.fnUntraced(function* (
   request: Request,
+  upgrade: Upgrading.Upgrade,
   firing: ReadonlyArray<Plan.Plan>,
   part: Part
 ) {
   const found = new Map<string, Derived>(part.map(({ source }) => [source.name, new Map()]))
-  for (const { newer, same, source } of firing) {
+  const changesOf = (name: string) => part.find(({ source }) => source.name === name)
+  const targets = part.flatMap(({ count, source }) => (count > 0 ? source.name : []))
+  const { isDeleted } = yield* Deletions.follow(
+    request.checked,
+    part.map(({ remove, source }) => ({ collection: source.name, ids: [...remove] })),
+    (name, id) => changesOf(name)?.replace.has(id) === true
+  )
+  for (const plan of firing) {
+    const { newer, same, source } = plan
     const { name } = source
     const stays = (id: string) => !same.has(id) && !Plan.restores(part, name, id)
     const update = ({ collection, id, stamps }: TriggerWrite, change: (it: Dependency) => void) => {
@@ -151,7 +165,7 @@ const findDerived = Effect.fnUntraced(function* (
     }
     const earlier = Stream.filter(source.documents, ({ _id }) => stays(_id))
     const [undoneRows, replayedRows]: [Array<Rows>, Array<Rows>] = [[], []]
-    yield* trace(request, name, [...newer].filter(stays), earlier, (undo, redo) => {
+    const visit = (undo: Writes, redo: Writes) => {
       const [undone, replayed] = [undo.written, redo.written]
       undoneRows.push(...undo.rows)
       replayedRows.push(...redo.rows)
@@ -169,8 +183,28 @@ const findDerived = Effect.fnUntraced(function* (
         )
         update(write, (it) => (it.lasting = Arr.union(it.lasting, fields)))
       }
+    }
+    const [kept, cascaded] = [false, true].map((goes) =>
+      [...newer].filter((id) => stays(id) && isDeleted(name, id) === goes)
+    )
+    yield* trace(request, name, kept!, earlier, visit)
+    // The leader spares nothing from the triggers of a large cascade, so those still keep the documents that remain.
+    const remaining = ({ rows, written }: Writes) => ({
+      rows,
+      written: written.filter(({ collection, id }) => !isDeleted(collection, id))
     })
+    yield* trace(request, name, cascaded!, Stream.empty, (undo, redo) =>
+      visit(remaining(undo), remaining(redo))
+    )
     yield* refuseRows(part, name, undoneRows, replayedRows)
+    const lasts = (id: string) => stays(id) && !isDeleted(name, id)
+    for (const write of yield* Guarded.findWrites(upgrade, plan, lasts, targets)) {
+      const { replace, same: untouched } = changesOf(write.collection)!
+      // Then the trigger has written another document, as when it takes the next free voucher.
+      const ids = write.isGuarded && untouched.has(write.id) ? replace : [write.id]
+      for (const id of ids)
+        update({ ...write, id }, (it) => (it.lasting = Arr.union(it.lasting, write.named)))
+    }
   }
   return found
 })
@@ -232,19 +266,23 @@ const refuseAppended = Effect.fnUntraced(function* (
   sealed: ReadonlySet<string>,
   { missing, remove, replace, source }: Plan.Changes
 ) {
-  const keepsRows = new Set(sealed)
+  /** By collection with rows that stay: the documents that those belong to. */
+  const owners = new Map<string, Set<string>>()
   for (const each of part.filter(({ source: { name } }) => sealed.has(name))) {
     const { name } = each.source
     // Below a match, the plan does not list the newer documents.
     const { newer } =
       each.below.size > 0 ? yield* Plan.ofAll(request.checked, Upgrading.none, each.source) : each
-    if (newer.size === each.remove.size) keepsRows.delete(name)
+    const ids = [...newer].filter((id) => !each.remove.has(id))
+    if (ids.length > 0) owners.set(name, yield* ownersOf(request.checked, name, ids))
   }
-  if (keepsRows.size === 0) return
-  const appendedBy = ({ rows, written }: Writes) =>
-    rows
-      .flatMap(({ adds, collection }) => (adds && keepsRows.has(collection) ? collection : []))
-      .filter((name) => !written.some((it) => it.collection === name && it.isDeleted))
+  const unlisted = [...sealed].filter((name) => !part.some(({ source }) => source.name === name))
+  if (owners.size + unlisted.length === 0) return
+  const mayStay = ({ collection, parents }: Rows) =>
+    unlisted.includes(collection) ||
+    (owners.has(collection) &&
+      (parents.length === 0 ||
+        parents.some((it) => owners.get(collection)!.has(`${it.collection}/${it.id}`))))
   const found: Array<string> = []
   // Apart, so that the add for one kind of change and that for the undo of another do not pass for a pair.
   for (const [newer, ids] of [
@@ -256,13 +294,33 @@ const refuseAppended = Effect.fnUntraced(function* (
       ids.has(_id)
     )
     yield* trace(request, source.name, newer, earlier, (undone, replayed) =>
-      found.push(...Arr.intersection(appendedBy(undone), appendedBy(replayed)))
+      found.push(
+        ...Arr.intersection(
+          appendedBy(undone),
+          appendedBy({ ...replayed, rows: replayed.rows.filter(mayStay) })
+        )
+      )
     )
   }
   for (const name of found)
     return yield* failCommand(
       `triggers have added documents to ${name} for the changes in ${source.name} that this would undo, and those would stay, so nothing was restored; select with --filter only what must come back, or restore both collections with --filter and --drop, or each with a command of its own, ${name} first`
     )
+})
+
+const appendedBy = ({ rows, written }: Writes) =>
+  rows
+    .flatMap(({ adds, collection }) => (adds ? collection : []))
+    .filter((name) => !written.some((it) => it.collection === name && it.isDeleted))
+
+/** The documents whose deletes would cascade to those with `ids`, each as `COLLECTION/ID`. */
+const ownersOf = Effect.fnUntraced(function* (checked: Checked, name: string, ids: Array<string>) {
+  const owners = new Set<string>()
+  for (const { from, onDelete, path, to } of yield* Deletions.fetchReferences)
+    for (const $in of from === name && onDelete === "cascade" ? Arr.chunksOf(ids, 500) : [])
+      for (const row of yield* matchesOf(checked, name, { _id: { $in } }, path.split(".", 1)))
+        for (const id of idsAt(row, path)) owners.add(`${to}/${id}`)
+  return owners
 })
 
 /** The triggers can keep a document right only if it exists, and nothing else in it is to be restored. */

@@ -165,7 +165,7 @@ it.live("[BK37] a ledger loses no row", () =>
   })
 )
 
-it.live("[BK37] a log whose rows a cascade has deleted does not stop their restore", () =>
+it.live("[BK37] only a newer row of the same tenant stops the restore of a log", () =>
   Effect.gen(function* () {
     const ofUser = {
       document: Struct({ _id, by: _id }),
@@ -176,20 +176,58 @@ it.live("[BK37] a log whose rows a cascade has deleted does not stop their resto
     const trigger = Notes.trigger("log", ({ after, before }) =>
       Effect.ignore(db(Log).add({ by: (after ?? before)!.by }))
     )
-    const { json, succeed } = yield* startNode(
+    const { error, json, succeed } = yield* startNode(
       { collections: [Users, Log, Notes] },
       trigger as never
     )
     const file = `${yield* newFolder}/backup`
     for (const by of ["a", "b"]) {
       yield* succeed(`db add users {"_id":"${by}"}`)
-      yield* succeed(`db add notes {"by":"${by}"}`)
+      yield* succeed(`db add notes {"_id":"${by}","by":"${by}"}`)
     }
     const log = yield* json("db find log")
     yield* succeed(`backup ${file}`)
     yield* succeed("db delete users a")
     yield* succeed(`restore ${file} --collection users --filter {} --yes`)
     assert.deepEqual(yield* json("db find log"), log)
+    yield* succeed(`db add notes {"by":"b"}`)
+    const longer = yield* json("db find log")
+    for (const flags of ["--collection users --filter {} --yes", "--all --on-conflict keep"]) {
+      yield* succeed("db delete users a")
+      yield* succeed(`restore ${file} ${flags}`)
+      assert.deepEqual(yield* json("db find log"), longer, flags)
+    }
+    yield* Effect.andThen(succeed("db delete users a"), succeed("db delete notes b"))
+    assert.match(
+      yield* error(`restore ${file} --collection users --filter {} --yes`),
+      /added documents to log .* nothing was restored/
+    )
+  })
+)
+
+it.live("[BK33] a reply does not stay if --drop deletes its post", () =>
+  Effect.gen(function* () {
+    class Threads extends Collection.make("threads", { document: Struct({ _id, n: Int }) }) {}
+    class Replies extends Collection.make("replies", {
+      document: Struct({ _id, to: _id }),
+      references: { to: { to: Threads, onDelete: "cascade" } },
+      triggers: ["count"]
+    }) {}
+    const trigger = Replies.trigger("count", function* ({ after, before }) {
+      const inc = { n: Number(!!after) - Number(!!before) }
+      yield* db(Threads).updateAll({ _id: (after ?? before)!.to }, { inc })
+    })
+    const { json, succeed } = yield* startNode(
+      { collections: [Threads, Replies] },
+      trigger as never
+    )
+    const file = `${yield* newFolder}/backup`
+    yield* Effect.andThen(succeed(`db add threads {"_id":"old","n":0}`), succeed(`backup ${file}`))
+    yield* succeed(`db add threads {"_id":"newer","n":0}`)
+    for (const to of ["old", "newer"]) yield* succeed(`db add replies {"_id":"${to}","to":"${to}"}`)
+    yield* succeed(`restore ${file} --collection threads --filter {} --drop --yes`)
+    assert.deepEqual(yield* json("db find threads"), [{ _id: "old", n: 1 }])
+    assert.deepEqual(yield* json("db find replies"), [{ _id: "old", to: "old" }])
   })
 )
 

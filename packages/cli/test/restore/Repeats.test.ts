@@ -192,7 +192,8 @@ it.live("[BK41] a partial restore leaves out what has expired since the backup",
       assert.deepEqual(ids, ["c", "newer"], flags)
       yield* succeed("db delete holds c")
     }
-    assert.deepEqual([...noted], ["newer", "c"])
+    // A dry run also tries "newer" under another id (BK42).
+    assert.deepEqual([...noted], ["newer", "99999", "c"])
     yield* succeed(`restore ${file} --collection holds --as copy`)
     assert.lengthOf(yield* json("db find copy"), 3)
   })

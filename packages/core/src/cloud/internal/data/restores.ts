@@ -46,6 +46,7 @@ import {
   type Rows
 } from "../../RestoreServices.ts"
 import { unpackAs } from "./unpack.ts"
+import { toStored } from "./wholeDocuments.ts"
 
 type Write = DbWrite["Service"]
 type Request = (typeof RestoreDocuments.payloadSchema)["Type"]
@@ -218,14 +219,22 @@ export const checkAtomic = (edit: EditByFilter) =>
 /** Triggers read no more of a stored document. */
 const asStored = (document: Fields | undefined) => document && { document, bytes: 0 }
 
+/** A given `after` may be a guess (BK42), so the change gets its defaults, or is left out. An empty one is a delete. */
 export const replay = Effect.fnUntraced(function* (definition: Any, edit: Replay) {
   const [{ host, triggerQueue }, { collection }] = [yield* CurrentTransaction, definition]
+  const completed = (document: Fields = {}) =>
+    "_id" in document ? toStored(definition, document, "operator", undefined) : Effect.undefined
   for (const { after, before, id } of host.triggers.of(collection) ? edit.changes : []) {
-    const now = after ?? (yield* (yield* DbRead).get(definition, id))?.document
-    const changes = [{ collection, id, before: asStored(before), after: asStored(now) }]
+    const guessed = Effect.forEach([before, after], (it) => completed(it))
+    const states = after
+      ? yield* Effect.orElseSucceed(guessed, () => [])
+      : [before, (yield* (yield* DbRead).get(definition, id))?.document]
+    const changes = [{ collection, id, before: asStored(states[0]), after: asStored(states[1]) }]
     triggerQueue.add({ changes, operation: {} } as unknown as Applied, false, false)
+    // The queue would join the changes of one document.
+    yield* triggerQueue.after(Effect.void)
   }
-  return yield* triggerQueue.after(Effect.succeed({ matched: 0, modified: 0 }))
+  return { matched: 0, modified: 0 }
 })
 
 const ownsSchedules = ({ collection, ids }: (typeof OwnsSchedules.payloadSchema)["Type"]) =>
@@ -363,10 +372,12 @@ const timeOf = (value: unknown) => {
   return typeof value === "number" || isDate(value as Value) ? Number(value) : NaN
 }
 
-const rowsOf = ({ rows }: Seen, collection: string) => {
-  if (!rows.has(collection))
-    rows.set(collection, { collection, adds: false, deletes: false, isMatch: false, parents: [] })
-  return rows.get(collection)!
+/** Added documents with other parents are listed apart. */
+const rowsOf = ({ rows }: Seen, collection: string, parents: Array<Required<Place>> = []) => {
+  const key = JSON.stringify([collection, parents])
+  if (!rows.has(key))
+    rows.set(key, { collection, adds: false, deletes: false, isMatch: false, parents })
+  return rows.get(key)!
 }
 
 /** A replay skips each write, which would often collide with its own earlier result. */
@@ -400,17 +411,13 @@ const noting = (seen: Seen, mode: Mode, write: Write, trigger: Trigger): Write =
         seen.changes.add(change)
         if (change.kind !== "updated") writers.set(`${change.collection}/_id`, nameOf(trigger))
       }
-      const rows = rowsOf(seen, collection)
-      rows.adds ||= adds
-      rows.deletes ||= operation._tag.startsWith("Delete")
-      for (const each of adds
-        ? operation._tag === "Batch"
-          ? operation.operations
-          : [operation]
-        : []) {
+      rowsOf(seen, collection).deletes ||= operation._tag.startsWith("Delete")
+      const all = operation._tag === "Batch" ? operation.operations : [operation]
+      for (const each of adds ? all : []) {
         const document = "document" in each ? (each.document as Document) : undefined
+        const rows = rowsOf(seen, collection, parentsOf(tx, collection, document ?? {}))
+        rows.adds = true
         rows.isMatch ||= !document || seen.matches(document)
-        rows.parents.push(...parentsOf(tx, collection, document ?? {}))
       }
       const times = [seen.startMs, tx.draft.nowMs, seen.clock.currentTimeMillisUnsafe()]
       const isNow = (ms: number) => ms >= Math.min(...times) && ms <= Math.max(...times)

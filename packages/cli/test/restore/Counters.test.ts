@@ -1,0 +1,169 @@
+/** A restore rewinds no counter from which a document that stays has taken its number. */
+// @module-tag long
+import { Collection, db } from "@distri/core"
+import { assert, it } from "@effect/vitest"
+import { Effect, Option, Schema } from "effect"
+import { newFolder } from "../../../harness/newFolder.ts"
+import { startNode } from "../inProcess.ts"
+
+const { Int, Literals, NullOr, optionalKey, String: _id, Struct } = Schema
+
+class Tenants extends Collection.make("tenants", {
+  document: Struct({ _id, last: Int, name: optionalKey(_id) })
+}) {}
+class Numbers extends Collection.make("numbers", { document: Struct({ _id, n: Int }) }) {}
+
+interface Kind {
+  readonly fields: Schema.Struct.Fields
+  /** What a new invoice has, and its later updates. */
+  readonly steps?: ReadonlyArray<object>
+  readonly isDue: (after: any, before: any) => boolean | Effect.Effect<boolean, never, any>
+  readonly numbered?: (n: number) => object
+}
+
+const optional: Kind = { fields: { n: optionalKey(Int) }, isDue: ({ n }) => !n }
+const status = Literals(["draft", "sent", "paid"])
+const lifecycle = [{ status: "draft" }, { status: "sent" }, { status: "paid" }]
+
+const kinds: Record<string, Kind> = {
+  optional,
+  zero: { fields: { n: Int }, steps: [{ n: 0 }], isDue: ({ n }) => n === 0 },
+  default: {
+    fields: { n: Int.pipe(Schema.withConstructorDefault(Effect.succeed(-1))) },
+    isDue: ({ n }) => n === -1
+  },
+  "nested text": {
+    fields: { head: Struct({ code: NullOr(Schema.NonEmptyString) }) },
+    steps: [{ head: { code: null } }],
+    isDue: ({ head }) => head.code === null,
+    numbered: (n) => ({ head: { code: `INV-${n}` } })
+  },
+  "two fields": {
+    fields: { n: optionalKey(Int), code: optionalKey(_id) },
+    isDue: ({ code, n }) => !n && !code,
+    numbered: (n) => ({ n, code: `INV-${n}` })
+  },
+  "past status": {
+    fields: { n: optionalKey(Int), status },
+    steps: lifecycle,
+    isDue: (after) => !after.n && after.status === "sent"
+  },
+  "change of status": {
+    fields: { n: optionalKey(Int), status },
+    steps: lifecycle,
+    isDue: (after, before) => before?.status === "draft" && after.status === "sent"
+  },
+  "other collection": {
+    fields: {},
+    isDue: (after) => Effect.map(db(Numbers).get(after._id), Option.isNone),
+    numbered: () => ({})
+  }
+}
+
+/** The backup has the tenants "a" and "b", each with one invoice. A tenant holds the counter of its invoices. */
+const start = Effect.fnUntraced(function* (kind: Kind) {
+  const { fields, isDue, numbered = (n) => ({ n }), steps = [{}] } = kind
+  const Invoices: any = Collection.make("invoices", {
+    document: Struct({ _id, tenant: _id, ...fields }) as never,
+    references: { tenant: { to: Tenants, onDelete: "cascade" } } as never,
+    triggers: ["number"]
+  })
+  const trigger = Invoices.trigger("number", function* ({ after, before, id }: any) {
+    const due = after && isDue(after, before)
+    if (!(Effect.isEffect(due) ? yield* due : due)) return
+    const n = (yield* db(Tenants).getOrFail(after.tenant)).last + 1
+    yield* db(Tenants).update(after.tenant, { set: { last: n } })
+    if (Effect.isEffect(due)) yield* db(Numbers).add({ _id: id, n })
+    else yield* db(Invoices).update(id, { set: numbered(n) } as never)
+  })
+  const node = yield* startNode({ collections: [Tenants, Numbers, Invoices] }, trigger)
+  const file = `${yield* newFolder}/backup`
+  const invoice = (id: string) =>
+    Effect.forEach(steps, (step, at) =>
+      node.succeed(
+        at === 0
+          ? `db add invoices ${JSON.stringify({ _id: id, tenant: id[0], ...step })}`
+          : `db update invoices ${id} ${JSON.stringify(step)}`
+      )
+    )
+  for (const id of ["a", "b"])
+    yield* Effect.andThen(
+      node.succeed(`db add tenants {"_id":"${id}","last":0}`),
+      invoice(`${id}1`)
+    )
+  yield* node.succeed(`backup ${file}`)
+  const counters = Effect.map(node.json("db find tenants"), (all) => all.map(({ last }) => last))
+  return { ...node, counters, invoice, restore: `restore ${file}` }
+})
+
+const derived = /triggers derive .*"a" of tenants from changes in invoices .* nothing was restored/
+
+for (const [name, kind] of Object.entries(kinds))
+  it.live(`[BK42] a counter is not rewound while a newer invoice stays: ${name}`, () =>
+    Effect.gen(function* () {
+      const { counters, error, invoice, restore, succeed } = yield* start(kind)
+      yield* invoice("a2")
+      for (const flags of [
+        "--collection tenants --on-conflict replace",
+        "--collection tenants --field last --yes",
+        `--collection tenants --filter {"_id":"a"} --yes`,
+        "--all --on-conflict replace"
+      ])
+        assert.match(yield* error(`${restore} ${flags}`), derived, flags)
+      assert.deepEqual(yield* counters, [2, 1])
+      yield* succeed(`${restore} --all --filter {} --drop --yes`)
+      assert.deepEqual(yield* counters, [1, 1])
+    })
+  )
+
+it.live("[BK42] the counter of another tenant is restored, and so is another field", () =>
+  Effect.gen(function* () {
+    const { counters, invoice, json, restore, succeed } = yield* start(optional)
+    yield* Effect.all([invoice("a2"), succeed(`db update tenants a {"name":"x"}`)])
+    for (const mistake of [`update tenants b {"last":9}`, "delete tenants b"]) {
+      yield* succeed(`db ${mistake}`)
+      yield* succeed(`${restore} --collection tenants --filter {"_id":"b"} --yes`)
+      assert.deepEqual(yield* counters, [2, 1])
+    }
+    yield* succeed(`${restore} --collection tenants --field name --yes`)
+    assert.deepEqual(yield* json("db get tenants a"), [{ _id: "a", last: 2 }])
+  })
+)
+
+it.live("[BK42] a change that has taken no number does not stop the restore of a counter", () =>
+  Effect.gen(function* () {
+    const fields = { ...optional.fields, note: optionalKey(_id) }
+    const { counters, restore, succeed } = yield* start({ ...optional, fields })
+    yield* succeed(`db update invoices a1 {"note":"x"}`)
+    yield* succeed(`db update tenants a {"last":9}`)
+    yield* succeed(`${restore} --collection tenants --on-conflict replace`)
+    assert.deepEqual(yield* counters, [1, 1])
+  })
+)
+
+it.live("[BK42] a voucher that a newer order has taken does not become free again", () =>
+  Effect.gen(function* () {
+    class Vouchers extends Collection.make("vouchers", {
+      document: Struct({ _id, isUsed: Schema.Boolean })
+    }) {}
+    class Orders extends Collection.make("orders", {
+      document: Struct({ _id, voucher: optionalKey(_id) }),
+      triggers: ["take"]
+    }) {}
+    const trigger = Orders.trigger("take", function* ({ after, id }) {
+      if (!after || after.voucher) return
+      const free = yield* db(Vouchers).findOneAndUpdate(
+        { isUsed: false },
+        { set: { isUsed: true } }
+      )
+      if (Option.isSome(free)) yield* db(Orders).update(id, { set: { voucher: free.value._id } })
+    })
+    const node = yield* startNode({ collections: [Vouchers, Orders] }, trigger as never)
+    const file = `${yield* newFolder}/backup`
+    for (const id of ["v", "w"])
+      yield* node.succeed(`db add vouchers {"_id":"${id}","isUsed":false}`)
+    yield* Effect.all([node.succeed(`backup ${file}`), node.succeed("db add orders {}")])
+    const line = `restore ${file} --collection vouchers --on-conflict replace`
+    assert.match(yield* node.error(line), /triggers derive "v" of vouchers/)
+  })
+)
