@@ -24,6 +24,7 @@ import * as Transaction from "../storage/transaction.ts"
 import { advance, withoutHttpGuard } from "./determinism.ts"
 import { refuseIfRaced } from "./races.ts"
 import { CurrentStep, describe, type Replay, retryMs } from "./replay.ts"
+import { giveWay } from "./rivals.ts"
 import * as Steps from "./steps.ts"
 import * as Store from "./store.ts"
 import { graceMs } from "./underWay.ts"
@@ -98,7 +99,8 @@ export const make = ({ checkQuota, ownership, store, version }: Options) => {
         Effect.withFiber((fiber): Effect.Effect<unknown> => {
           if (result._tag !== "Complete") return awaitInMemory(place, _id)
           advance(fiber, place.replay.steps.get(_id)!)
-          return Steps.hand(place, _id, Exit.isFailure(result.exit))
+          const hand = Steps.hand(place, _id, Exit.isFailure(result.exit))
+          return Effect.andThen(giveWay(store, place), hand)
         })
       )
     })

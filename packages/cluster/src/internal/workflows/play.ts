@@ -14,6 +14,7 @@ import { execute } from "./execution.ts"
 import { outcomeOfResult } from "./outcomes.ts"
 import type { Owner } from "./owner.ts"
 import { describe, type Replay } from "./replay.ts"
+import * as Rivals from "./rivals.ts"
 import * as Store from "./store.ts"
 import { codecsOf, secretsOfExit, secretsOfStep } from "../storage/values.ts"
 
@@ -139,7 +140,11 @@ const settle = Effect.fnUntraced(function* (owner: Owner, replay: Replay, result
   const texts = entries.map((each) => Store.putStep(each))
 
   const suspend = (nowMs: number) =>
-    replay.write(texts, text.length, suspensionOf(owner, replay, set, nowMs))
+    replay.write(
+      texts,
+      text.length + Rivals.lengthOf(replay),
+      suspensionOf(owner, replay, set, nowMs)
+    )
   const end = (nowMs: number) => {
     const { crashes, parents } = replay.run
     const toWake = parents.filter((parent) => !Store.isDetached(parent))
@@ -184,9 +189,10 @@ const suspensionOf = (owner: Owner, replay: Replay, set: object, nowMs: number):
   if (goesOn) return { set: { claim: owner.nextClaim() }, max: { now: nowMs } }
   const names = [...replay.missed.values()].filter((name) => name !== undefined)
   const awaits = names.slice(0, awaitsMax).map(shorten)
+  const raced = Rivals.fieldsOf(replay, ({ id }) => replay.missed.has(id))
   return {
     if: { signals },
-    set: { ...set, awaits, at: isFailed ? Store.never : replay.wakeAt, isFailed },
+    set: { ...set, ...raced, awaits, at: isFailed ? Store.never : replay.wakeAt, isFailed },
     unset: crashCounts
   }
 }

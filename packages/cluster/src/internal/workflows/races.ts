@@ -22,19 +22,51 @@ interface Branch {
   /** The fiber that runs its race. */
   readonly starter: AnyFiber | undefined
   readonly outer: Branch | undefined
+  /** `RACE:NUMBER/` for each branch around it, from the outermost `DurableDeferred.raceAll` on. A plain race has no name. */
+  readonly path: string
   isInRace: boolean
 }
 
 const branches = new WeakMap<AnyFiber, Branch | undefined>()
+/** The name of the race that a fiber is about to fork, and of the one that it runs. */
+const [nextRaces, races] = [new WeakMap<AnyFiber, string>(), new WeakMap<AnyFiber, string>()]
+/** How many branches a fiber has started since it has last blocked. */
+const counts = new WeakMap<AnyFiber, number>()
+
+export const nameNextRace = (fiber: AnyFiber, name: string): void => void nextRaces.set(fiber, name)
+
+/** Empty outside a `DurableDeferred.raceAll`. It is the same in each replay. */
+export const pathOf = (fiber: AnyFiber): string => branches.get(fiber)?.path ?? ""
+
+const nextPathOf = (starter: AnyFiber) => {
+  const [outer, race, count] = [pathOf(starter), races.get(starter) ?? "", counts.get(starter) ?? 0]
+  if (outer + race === "") return ""
+  counts.set(starter, count + 1)
+  return `${outer}${race}:${count}/`
+}
+
+/** Whether two paths lead into different branches of one race. */
+export const areRivals = (one: string, other: string): boolean => {
+  let at = 0
+  while (at < one.length && one[at] === other[at]) at++
+  return /:\d*$/.test(one.slice(0, at))
+}
 
 const supervisor: Supervisor = {
   onStart: (fiber, parent) => {
     const starter = parent ?? Fiber.getCurrent()
     const outer = starter && branches.get(starter)
-    if (parent === undefined) branches.set(fiber, { root: fiber, starter, outer, isInRace: false })
-    else if (outer !== undefined) branches.set(fiber, outer)
+    if (parent === undefined) {
+      const path = starter === undefined ? "" : nextPathOf(starter)
+      branches.set(fiber, { root: fiber, starter, outer, path, isInRace: false })
+      return
+    }
+    if (outer !== undefined) branches.set(fiber, outer)
+    const race = nextRaces.get(parent)
+    if (race !== undefined && nextRaces.delete(parent)) races.set(fiber, race)
   },
-  onBlock: (_, blockedOn) => {
+  onBlock: (blocked, blockedOn) => {
+    counts.delete(blocked)
     if (!(blockedOn instanceof Set)) return
     for (const fiber of blockedOn as Set<AnyFiber>) {
       const branch = branches.get(fiber)
@@ -60,13 +92,6 @@ export const unrivalled = <A, E, R>(branch: Effect.Effect<A, E, R>): Effect.Effe
 
 const isInRace = (branch: Branch | undefined): boolean =>
   branch !== undefined && (branch.isInRace || isInRace(branch.outer))
-
-/** Whether `fiber` belongs to a branch of the race that the fiber `race` runs, at any depth. */
-export const isPartOf = (race: AnyFiber, fiber: AnyFiber): boolean => {
-  let branch = branches.get(fiber)
-  while (branch !== undefined && branch.starter !== race) branch = branch.outer
-  return branch !== undefined
-}
 
 type Kind = "step" | "signal" | "child workflow" | "message"
 

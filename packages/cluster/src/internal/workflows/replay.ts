@@ -79,7 +79,7 @@ export class Replay {
   /** Refuses a batch once the lease of the claim has ended. */
   readonly leaseCheck: SingleOperation
   readonly instance: WorkflowInstance["Service"]
-  /** Its journal, without the signals. */
+  /** Its journal, without the signals that have come since its start. */
   readonly steps = new Map<string, Store.Step>()
   readonly names = new StepNames()
   /** The signals and children that it has found pending, by their id, with the name of a signal. */
@@ -88,6 +88,10 @@ export class Replay {
   readonly waiters = new Map<AnyFiber, string>()
   /** The run's `lost`, with the changes that are being written. */
   readonly lost: Set<string>
+  /** The run's `raced`, by id, with the changes that are being written. */
+  readonly raced: Map<string, Store.RacedWait & { isReceived?: boolean }>
+  /** The run's `received`. Additions go with the next write. */
+  readonly received: Set<string>
   /** The jobs that its body has offered since the run was cancelled, and that were not added. */
   readonly heldBack = new Set<string>()
   /** Those of `missed` that have come since. */
@@ -135,6 +139,8 @@ export class Replay {
     this.run = run
     this.claim = run.claim!
     this.lost = new Set(run.lost)
+    this.raced = new Map(run.raced?.map((wait) => [wait.id, { ...wait }]))
+    this.received = new Set(run.received)
     this.definition = definition
     this.leaseCheck = leaseCheck
     this.instance = WorkflowInstance.initial(definition.workflow, run.id)
@@ -268,8 +274,10 @@ export class Replay {
     length: number,
     changes: Store.Changes = Store.unchanged
   ): Effect.Effect<void, WriteError> {
+    const hasReceived = this.received.size > (this.run.received?.length ?? 0)
     const own = Store.updateRun(this.run._id, {
       ...changes,
+      ...(hasReceived && { set: { ...changes.set, received: [...this.received] } }),
       if: { claim: this.claim, ...changes.if }
     })
     const write = { checks: [this.leaseCheck], operations: [own, ...operations], length }

@@ -8,7 +8,7 @@ import { asText, dateOf } from "../storage/envelopes.ts"
 import { endOfTime } from "../storage/sweep.ts"
 import { type Exit, type Outcome, outcomeOfExit } from "./outcomes.ts"
 import type { Definition } from "./replay.ts"
-import type * as Store from "./store.ts"
+import * as Store from "./store.ts"
 import { secretsOfStep } from "../storage/values.ts"
 
 type Run = Store.Run
@@ -77,6 +77,16 @@ const progressOf = (
   }
 }
 
+/** A run that executes may have got a signal, and not yet stored that. */
+const isUnreceived = ({ isShrunk, received = [], state }: Run, { _id, isTracked }: Store.Step) =>
+  isTracked === true &&
+  !isShrunk &&
+  state !== "running" &&
+  received.length < Store.rememberedMax &&
+  !received.includes(Store.shortId(_id))
+
+const unreceived = { state: "waiting", cause: "the body has not received this signal" } as const
+
 const showStep = Effect.fnUntraced(function* (store: Store.Store, run: Run, step: Store.Step) {
   if (!isStep(step)) return []
   const child = step.child === undefined ? undefined : (yield* store.getRun(step.child))?.document
@@ -91,7 +101,8 @@ const showStep = Effect.fnUntraced(function* (store: Store.Store, run: Run, step
     startedAt: dateOf(step.startedAt),
     ...(endMs !== undefined && { endedAt: dateOf(Math.min(endMs, endOfTime)) }),
     ...(JsonMarks.withoutMarks(value ?? null) !== null && { result: asText(value) }),
-    ...(cause !== undefined && { cause })
+    ...(cause !== undefined && { cause }),
+    ...(isUnreceived(run, step) && unreceived)
   }
   return [shown]
 })

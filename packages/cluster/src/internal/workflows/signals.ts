@@ -2,10 +2,11 @@
  * Stores a signal in the journal of its run, and wakes that. The first signal of a name wins, and any other fails (WF136).
  *
  * The outcome of a race is stored as a signal too. With it, the run notes the signals that have lost. Each of the two
- * writes is refused if the other has come first, so no signal succeeds and then loses to a timeout (WF137).
+ * writes is refused if the other has come first, and so is a signal whose rival has (`rivals.ts`, WF137).
  */
 import { enclosing } from "@distri/core/functions/node/LocalMutations"
 import * as JsonMarks from "@distri/core/rpc/codec/jsonMarks"
+import type { Fields, SingleOperation } from "@distri/store/command/Command"
 import * as Cause from "effect/Cause"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
@@ -20,8 +21,9 @@ import type { CheckQuota } from "../storage/quota.ts"
 import * as Transaction from "../storage/transaction.ts"
 import { orDie, type Write } from "./callers.ts"
 import type { Pass } from "./pass.ts"
-import { isPartOf } from "./races.ts"
+import { areRivals, pathOf } from "./races.ts"
 import { bodyOf, CurrentReplay, type Replay, retryMs } from "./replay.ts"
+import * as Rivals from "./rivals.ts"
 import { hand, inPlace } from "./steps.ts"
 import * as Store from "./store.ts"
 import { graceMs } from "./underWay.ts"
@@ -43,13 +45,11 @@ interface Signal {
 
 /** A branch that signals its own run may end its race, and so goes on before one that awaits the signal (WF64). */
 export const headStartMs = 10
-/** A run remembers so many signals that have lost. */
-const lostMax = 1000
 /** A batch has 100 operations, and each loser takes two. */
 const losersMax = 40
 
 export const withLost = ({ lost }: Replay): Store.Changes => ({
-  set: { lost: [...lost].slice(-lostMax) }
+  set: { lost: [...lost].slice(-Store.rememberedMax) }
 })
 
 /** Builds the engine's `deferredDone`. */
@@ -77,25 +77,22 @@ export const make = ({ checkQuota, store, version, write }: Options) =>
       name: shorten(name),
       exit,
       from: version(),
-      startedAt
+      startedAt,
+      ...(!isInternal && { isTracked: true })
     } as const
-    const writes = [Store.putStep({ _id, ...setOnInsert }, { setOnInsert }), Store.wake([run])]
+    const put = (changes?: Store.Changes) =>
+      Store.putStep({ _id, ...setOnInsert }, { setOnInsert, ...changes })
+    const writes = [put(), Store.wake([run])]
 
-    const isBuffered = (yield* Transaction.bufferedWrites) !== undefined
+    const buffered = yield* Transaction.bufferedWrites
     if (replay?.run._id === run) {
-      if (isBuffered) return yield* write(writes)
+      if (buffered !== undefined) return yield* write(writes)
+      replay.raced.delete(_id)
       const isAwaited = replay.missed.delete(_id)
       replay.isWoken ||= isAwaited
       for (const [fiber, id] of replay.waiters) if (id === _id) replay.waiters.delete(fiber)
       // The outcome of a race is a step of its run, which a stale owner must not store.
-      const written = Effect.flatMap(endWaits(store, replay, name), ({ changes, checks }) =>
-        replay.write([...checks, ...writes], exit.length, changes)
-      )
-      // If a signal has come just now, the next replay decides the race again.
-      yield* Effect.match(replay.underWay.during(written), {
-        onSuccess: () => {},
-        onFailure: (error) => (isDuplicate(error) ? replay.halt() : replay.cut())
-      })
+      yield* replay.underWay.during(storeOwn(store, replay, _id, writes, exit.length))
       if (isAwaited) yield* replay.wakeAfter(headStartMs, _id, name)
       if (name.startsWith(racePrefix)) yield* inPlace((place) => hand(place, _id))
       return
@@ -104,37 +101,91 @@ export const make = ({ checkQuota, store, version, write }: Options) =>
     // The run may start later, or never.
     const mark = Store.markOrphan({ _id: run, id: executionId, workflow: workflowName }, startedAt)
     const asOrphan = retryTransient(write([...writes, mark], exit.length))
-    if (isBuffered) return yield* Effect.andThen(check, asOrphan)
-    const exists = Store.updateRun(run, {
-      inc: { signals: 1 },
-      ...(!isInternal && { if: { ended: null, lost: { $ne: Store.shortId(_id) } } })
-    })
-    const send = retryTransient(write([exists, ...writes], exit.length)).pipe(
-      Effect.catchIf(hasReason("DocumentNotFound"), () => asOrphan),
-      Effect.catchIf(hasReason("ConditionFailed"), () => Effect.void)
-    )
-    yield* Effect.repeat(Effect.andThen(send, check), { while: (may) => may === "may be sent" })
+    if (buffered !== undefined) {
+      if (isInternal) return yield* asOrphan
+      const guard = yield* check
+      if (guard === undefined) return
+      // First, so that the other writes of the transaction cannot refuse it.
+      buffered.unshift(...checksOf(run, guard))
+      return yield* write([put({ if: { exit } }), guard === "no run" ? mark : Store.wake([run])])
+    }
+    // This replica may be behind, so only a refusal leads to a check.
+    let guard: Guard | undefined = "no run"
+    while (guard !== undefined) {
+      const exists = Store.updateRun(run, {
+        inc: { signals: 1 },
+        ...(!isInternal && { if: guard === "no run" ? guardOf(_id) : guard })
+      })
+      yield* retryTransient(write([exists, ...writes], exit.length)).pipe(
+        Effect.catchIf(hasReason("DocumentNotFound"), () => asOrphan),
+        Effect.catchIf(hasReason("ConditionFailed"), () => Effect.void)
+      )
+      guard = yield* check
+    }
   }, orDie)
 
-/** Ends the waits of the race that this fiber has run, if `name` is its outcome. Returns what to store with that. */
-const endWaits = Effect.fnUntraced(function* (store: Store.Store, replay: Replay, name: string) {
-  const { lost, missed, waiters } = replay
-  const race = yield* Effect.fiber
-  const ids = new Set<string>()
-  for (const [fiber, id] of name.startsWith(racePrefix) ? waiters : [])
-    if (isPartOf(race, fiber) && waiters.delete(fiber)) ids.add(id)
-  for (const id of waiters.values()) ids.delete(id)
-  if (ids.size === 0) return { checks: [], changes: undefined }
-  for (const id of ids) {
-    missed.delete(id)
-    lost.add(Store.shortId(id))
+/** What must hold of its run when a signal is stored. */
+type Guard = Fields | "no run"
+
+/** A signal with rivals needs the count of `signals` at which none of them was stored. */
+const guardOf = (step: string, signals?: number): Fields => {
+  const isOther = { $ne: Store.shortId(step) }
+  const unrivalled = signals === undefined ? { contested: isOther } : { signals }
+  return { ended: null, lost: isOther, ...unrivalled }
+}
+
+const checksOf = (run: string, guard: Guard) =>
+  guard === "no run"
+    ? Store.isAbsent(Store.runs, run)
+    : [Store.updateRun(run, { ...Store.unchanged, if: guard })]
+
+/** Stores a signal of the run to itself. If `id` is the outcome of a race, that ends the waits of its branches. */
+const storeOwn = Effect.fnUntraced(function* (
+  store: Store.Store,
+  replay: Replay,
+  id: string,
+  writes: ReadonlyArray<SingleOperation>,
+  length: number
+) {
+  const { lost, missed, raced, steps, waiters } = replay
+  const race = Store.shortId(id)
+  const waits = [...raced.values()].filter(({ path }) => path.includes(race))
+  const losers = new Set(waits.flatMap((wait) => (wait.isReceived ? [] : wait.id)))
+  for (const [fiber, each] of waiters)
+    if (pathOf(fiber).includes(race) && waiters.delete(fiber)) losers.add(each)
+  for (const each of waiters.values()) losers.delete(each)
+  for (const each of losers) {
+    missed.delete(each)
+    lost.add(Store.shortId(each))
   }
-  // One that was stored before this replay would refuse the outcome in each replay.
-  const pending = yield* Effect.filter([...ids].slice(0, losersMax), (id) =>
-    Effect.map(store.getStep(id), (step) => step === undefined || replay.isWoken)
+  // One that was stored before this replay has had its turn, and would refuse the outcome in each replay.
+  const pending = [...losers].filter((each) => !steps.has(each))
+  const [{ signals }, areMany] = [replay.run, pending.length > losersMax]
+  const checked = areMany
+    ? yield* Effect.filter(pending, (each) => Effect.map(store.getStep(each), Boolean))
+    : pending
+  const checks = checked.slice(0, losersMax).flatMap((each) => Store.isAbsent(Store.steps, each))
+  // The winner of an inner race keeps its lead in the outer one.
+  const ended = new Set(
+    waits.flatMap((wait) => (wait.isReceived && !wait.path.startsWith(race) ? [] : wait.id))
   )
-  const checks = pending.flatMap((id) => Store.isAbsent(Store.steps, id))
-  return { checks, changes: withLost(replay) }
+  const set = {
+    ...(losers.size > 0 && withLost(replay).set),
+    ...Rivals.fieldsOf(replay, (wait) => !ended.has(wait.id))
+  }
+  const changes = { ...Store.unchanged, set, ...(areMany && { if: { signals } }) }
+  const written = replay.write([...checks, ...writes], length + Rivals.lengthOf(replay), changes)
+  yield* Effect.matchEffect(written, {
+    onSuccess: () => {
+      for (const each of ended) raced.delete(each)
+      return Rivals.save(replay)
+    },
+    // If a signal has come just now, the next replay decides the race again.
+    onFailure: (error) =>
+      Effect.sync(() =>
+        isDuplicate(error) || (areMany && replay.holdsClaim) ? replay.halt() : replay.cut()
+      )
+  })
 })
 
 const refuseIfEnclosed = Effect.fnUntraced(function* (name: string) {
@@ -147,8 +198,13 @@ const refuseIfEnclosed = Effect.fnUntraced(function* (name: string) {
 /**
  * Dies if the run has another signal of this name, or can no longer get one. `exit` is the signal's JSON. After a lost
  * race, it waits while the run is in a step, because the body may await the signal again, as after a reminder.
+ * After a rival, it waits for the end of the race. Returns undefined if the signal is stored.
  */
-const checkEffect = Effect.fnUntraced(function* (store: Store.Store, signal: Signal, exit: string) {
+const checkEffect = Effect.fnUntraced(function* (
+  store: Store.Store,
+  signal: Signal,
+  exit: string
+): Effect.fn.Return<Guard | undefined> {
   const { deferredName: name, executionId, workflowName } = signal
   const id = entityOfRun(workflowName, executionId)
   const refuse = (conflict: string, unless = "") =>
@@ -160,21 +216,35 @@ const checkEffect = Effect.fnUntraced(function* (store: Store.Store, signal: Sig
   // A replay repeats the signals of its body, perhaps with the schema of a later release, or after the run has shrunk.
   const isReplayed = bodyOf(yield* Effect.context<never>()) !== undefined
   const step = Store.stepId(id, "s", name)
+  const buffered = (yield* Transaction.bufferedWrites) ?? []
+  const sentOf = (of: string) =>
+    buffered.find((each) => each._tag === "UpdateDocument" && each.id === of) as
+      | Store.Changes
+      | undefined
   for (let waitedMs = 0; ; waitedMs += retryMs) {
     // The run is read first, so that a signal which has ended it is seen.
     const run = (yield* store.getRun(id))?.document
-    const first = yield* store.getStep(step)
+    const first = (yield* store.getStep(step))?.exit ?? sentOf(step)?.setOnInsert?.["exit"]
     if (first !== undefined)
-      return first.exit === exit || isReplayed
-        ? undefined
-        : yield* refuse("has got another value first")
+      return first === exit || isReplayed ? undefined : yield* refuse("has got another value first")
+    if (run === undefined) return "no run"
     // An earlier release has dropped the signals of a run that it has shrunk.
-    if (run?.isShrunk)
+    if (run.isShrunk)
       return isReplayed ? undefined : yield* refuse("has ended", " unless it has had it before")
-    if (run?.ended !== undefined) return yield* refuse("has ended")
-    if (run?.lost?.includes(Store.shortId(step)) !== true) return "may be sent"
-    if (run.state !== "running" || waitedMs >= graceMs)
-      return yield* refuse("has ended its race with another branch")
+    if (run.ended !== undefined) return yield* refuse("has ended")
+    if (run.lost?.includes(Store.shortId(step))) {
+      if (run.state !== "running" || waitedMs >= graceMs)
+        return yield* refuse("has ended its race with another branch")
+    } else {
+      if (!run.contested?.includes(Store.shortId(step))) return guardOf(step)
+      const { path } = run.raced!.find((wait) => wait.id === step)!
+      const rivals = run.raced!.filter((wait) => areRivals(path, wait.path))
+      const stored = yield* Effect.forEach(rivals, (rival) => store.getStep(rival.id))
+      const isSent = rivals.some((rival) => sentOf(rival.id))
+      if (!isSent && !stored.some(Boolean)) return guardOf(step, run.signals)
+      if (isSent || waitedMs >= graceMs)
+        return yield* refuse("has got another signal of its race first")
+    }
     yield* Effect.sleep(retryMs)
   }
 })

@@ -24,6 +24,7 @@ import { refuseIfRaced } from "./races.ts"
 import { type Replay, retryMs } from "./replay.ts"
 import type { Scheduler } from "./scheduler.ts"
 import { hasOtherPayload, textOfPayload } from "./sharedKeys.ts"
+import { giveWay } from "./rivals.ts"
 import * as Steps from "./steps.ts"
 import * as Store from "./store.ts"
 import { codecsOf } from "../storage/values.ts"
@@ -181,11 +182,13 @@ const executeChild = Effect.fnUntraced(function* (
     if (result._tag === "Suspended" && (yield* awaitInMemory(place, start._id)))
       result = yield* once
     if (result._tag === "Suspended") return result
+    yield* giveWay(options.store, place)
     yield* Steps.hand(place, entry)
     replay.awaitedChildren.delete(entry)
     return result
   }
   const isAdopted = yield* underWay.during(adopt(options, place, start))
+  if (isAdopted) yield* giveWay(options.store, place)
   return yield* isAdopted ? Steps.hand(place, entry) : Workflow.suspend(instance)
 })
 

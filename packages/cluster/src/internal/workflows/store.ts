@@ -67,6 +67,12 @@ export type Run = {
   readonly awaits?: ReadonlyArray<string>
   /** The signals that have lost a race, and that it has not awaited since (WF137). Each is a `shortId`. */
   readonly lost?: ReadonlyArray<string>
+  /** The signals that its open races wait for (`rivals.ts`). */
+  readonly raced?: ReadonlyArray<RacedWait>
+  /** The `shortId` of each of those that races against another. */
+  readonly contested?: ReadonlyArray<string>
+  /** The `shortId` of each signal that its body has got, up to `rememberedMax`. */
+  readonly received?: ReadonlyArray<string>
   readonly crashes?: number
   readonly strikes?: number
   /** A release began it that neither refused a name used twice nor recorded compensations. */
@@ -74,6 +80,12 @@ export type Run = {
   /** It was read from the form of `shrunk.ts`, and has neither payload nor steps. */
   readonly isShrunk?: true
 }
+
+/** The id of a signal's entry, and the `pathOf` the branch that awaits it. */
+export type RacedWait = { readonly id: string; readonly path: string }
+
+/** A run remembers so many signals of each kind. */
+export const rememberedMax = 1000
 
 export type Step = {
   readonly _id: string
@@ -92,6 +104,8 @@ export type Step = {
   readonly child?: string
   /** Of a child: a compensation has started it. Of a text: a compensation has offered a job. */
   readonly isCompensation?: boolean
+  /** Of a signal from outside: its run notes it in `received`. Release 0.6.0 does neither. */
+  readonly isTracked?: boolean
   /** An activity has begun it, so the body does not meet it in a replay. */
   readonly isNested?: boolean
   /** Its branch has ended first. Of a child: its parent has cancelled it. */
@@ -250,6 +264,9 @@ export const make = Effect.gen(function* () {
         (found): Found<Run> | undefined => found && { ...found, document: expand(found.document) }
       ),
     getStep,
+    /** When the entry was stored, or Infinity. */
+    revOf: (id: string) =>
+      Effect.map(getLocal<Step>(database, steps, id), (found) => found?.rev ?? Infinity),
     /** In the order of `at`. */
     runsIn: (state: Run["state"], filter: Fields = {}, limit = Infinity) =>
       find<Run>(runs, { state, ...filter }, [["at", 1]], limit),

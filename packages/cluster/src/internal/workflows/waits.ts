@@ -15,7 +15,9 @@ import * as Workflow from "effect/workflow/Workflow"
 import { isEffectsDeferred, racePrefix } from "../storage/effectInternals.ts"
 import { shorten } from "../storage/envelopes.ts"
 import * as Transaction from "../storage/transaction.ts"
+import { nameNextRace } from "./races.ts"
 import type { Replay } from "./replay.ts"
+import * as Rivals from "./rivals.ts"
 import { headStartMs, withLost } from "./signals.ts"
 import * as Steps from "./steps.ts"
 import * as Store from "./store.ts"
@@ -30,36 +32,6 @@ interface Options {
 
 /** Builds the engine's `deferredResult` and `scheduleClock`. */
 export const make = ({ store, version }: Options) => {
-  const read = Effect.fnUntraced(function* (place: Steps.Place, deferred: Deferred) {
-    const { instance, replay } = place
-    const { pass, underWay } = replay
-    const { name } = deferred
-    const id = Store.stepId(replay.run._id, "s", name)
-    const isRace = name.startsWith(racePrefix)
-    const entry = deadlineOf(replay, name) === Store.never ? id : sleepIdOf(replay, name)
-    if (isRace && pass?.reopens(id) === true) return Option.none()
-    if (pass !== undefined) yield* pass.admit(entry)
-    const fiber = yield* Effect.fiber
-    if (!isEffectsDeferred(name)) replay.waiters.set(fiber, id)
-    const once = underWay.during(readOnce(store, replay, deferred, id))
-    let exit = yield* once
-    if (exit === undefined && !isRace) {
-      if (pass !== undefined) return yield* pass.park
-      if (yield* awaitInMemory(place, id, deadlineOf(replay, name))) exit = yield* once
-      if (exit === undefined) yield* park(replay, id, name)
-    }
-    if (exit !== undefined && instance !== replay.instance && !place.isInActivity && !pass) {
-      // The other branches of its race begin, so that their signals count as lost. One that has come beats a sleep.
-      const mayLose = entry !== id && replay.run.signals > 0
-      yield* underWay.during(mayLose ? Effect.sleep(headStartMs) : Effect.yieldNow)
-    }
-    if (replay.isHalted) return yield* Workflow.suspend(instance)
-    if (exit === undefined) return Option.none()
-    yield* Steps.hand(place, entry, true)
-    replay.waiters.delete(fiber)
-    return Option.some(exit)
-  })
-
   const sleep = Effect.fnUntraced(function* (replay: Replay, { deferred, duration }: DurableClock) {
     const transaction = yield* Transaction.CurrentTransaction
     if (transaction.isOpen) transaction.hasSlept = true
@@ -83,8 +55,13 @@ export const make = ({ store, version }: Options) => {
     deferredResult: (deferred: Deferred) =>
       Steps.inPlace((place) =>
         deferred.name.startsWith(racePrefix)
-          ? Steps.once(place, deferred.name.slice(racePrefix.length), "race", read(place, deferred))
-          : read(place, deferred)
+          ? Steps.once(
+              place,
+              deferred.name.slice(racePrefix.length),
+              "race",
+              read(store, place, deferred)
+            )
+          : read(store, place, deferred)
       ),
     scheduleClock: (_: Workflow.Any, { clock }: { readonly clock: DurableClock }) =>
       Steps.inPlace((place) =>
@@ -97,6 +74,49 @@ export const make = ({ store, version }: Options) => {
       )
   }
 }
+
+const read = Effect.fnUntraced(function* (
+  store: Store.Store,
+  place: Steps.Place,
+  deferred: Deferred
+) {
+  const { instance, replay } = place
+  const { pass, underWay } = replay
+  const { name } = deferred
+  const id = Store.stepId(replay.run._id, "s", name)
+  const isRace = name.startsWith(racePrefix)
+  const entry = deadlineOf(replay, name) === Store.never ? id : sleepIdOf(replay, name)
+  if (isRace && pass?.reopens(id) === true) return Option.none()
+  if (pass !== undefined) yield* pass.admit(entry)
+  const fiber = yield* Effect.fiber
+  const signal = isEffectsDeferred(name) ? undefined : id
+  if (signal !== undefined) replay.waiters.set(fiber, id)
+  const once = underWay.during(readOnce(store, replay, deferred, id))
+  let exit = yield* once
+  if (exit === undefined && !isRace) {
+    if (pass !== undefined) return yield* pass.park
+    if (signal !== undefined) yield* Rivals.add(replay, fiber, id)
+    if (yield* awaitInMemory(place, id, deadlineOf(replay, name))) exit = yield* once
+    if (exit === undefined) yield* park(replay, id, name)
+  }
+  if (exit !== undefined && instance !== replay.instance && !place.isInActivity && !pass) {
+    // The other branches of its race begin, so that their signals count as lost. One that has come beats a sleep.
+    const mayLose = entry !== id && replay.run.signals > 0
+    yield* underWay.during(mayLose ? Effect.sleep(headStartMs) : Effect.yieldNow)
+    yield* Rivals.giveWay(store, place, signal)
+  }
+  if (replay.isHalted) return yield* Workflow.suspend(instance)
+  if (exit === undefined) {
+    if (isRace) nameNextRace(fiber, Store.shortId(id))
+    return Option.none()
+  }
+  if (signal !== undefined && !pass && replay.received.size < Store.rememberedMax)
+    replay.received.add(Store.shortId(id))
+  if (!pass) yield* Rivals.endLead(replay, id)
+  yield* Steps.hand(place, entry, true)
+  replay.waiters.delete(fiber)
+  return Option.some(exit)
+})
 
 const readOnce = Effect.fnUntraced(function* (
   store: Store.Store,
