@@ -1,5 +1,5 @@
 // @module-tag long
-import { asSystem, Client, Database, db } from "@distri/core"
+import { asSystem, Client, Database, db, ListJobs, SteerJobs } from "@distri/core"
 import { assert } from "@effect/vitest"
 import { Effect, Layer, Schema } from "effect"
 import { simulated } from "../../harness/simulated.ts"
@@ -66,27 +66,49 @@ simulated(
     })
 )
 
-simulated("[WF128] a job that waits for room after it has committed a block is not replaced", () =>
-  Effect.gen(function* () {
+simulated.each([
+  ["between attempts", 10],
+  ["in its last attempt", 1]
+] as const)(
+  "[WF128] a cleanup that waits for room after a block fails, and the next frees the database (%s)",
+  Effect.fnUntraced(function* ([, maxAttempts]) {
     const { deploy, run } = yield* makeCloud({ maxBytes: 100_000 })
-    const [begun, ended] = [new Set<string>(), [] as Array<string>]
+    const Cleanups = Queue.make("cleanups", Schema.String, { maxAttempts })
+    const [deletions, reports] = [[] as Array<string>, [] as Array<string>]
+    let areOld = false
     const plan = Plans.consume((id) =>
-      transact(() => Effect.ignore(Ticks.schedule(id, "", { every: "10 seconds" })))
+      transact(() => Effect.ignore(Cleanups.schedule(id, "", { every: "20 seconds" })))
     )
-    const tick = Ticks.consume(function* (_, { id }) {
-      begun.add(id)
-      yield* transact("first", () => Effect.void)
-      yield* transact("second", () => asSystem(Effect.asVoid(db(Notes).add({ text: id }))))
-      ended.push(id)
+    const cleanup = Cleanups.consume(function* (_, { id }) {
+      yield* transact("delete", () =>
+        asSystem(function* () {
+          deletions.push(id)
+          if (areOld) yield* db(Notes).deleteAll({ _id: "large" })
+        })
+      )
+      yield* transact("report", () => asSystem(Effect.asVoid(db(Notes).add({ text: id }))))
+      reports.push(id)
     })
-    yield* deploy(Layer.merge(plan, tick) as never)
+    yield* deploy(Layer.merge(plan, cleanup) as never)
+    const client = yield* run(Client)
     yield* Effect.andThen(run(Plans.offer("a")), Effect.sleep("1 second"))
-    const notes = (yield* run(Client)).collection(Notes)
-    yield* notes.add({ _id: "large", text: "x".repeat(100_000) })
-    yield* Effect.sleep("40 seconds")
-    const waiting = [...begun].filter((id) => !ended.includes(id))
-    assert.lengthOf(waiting, 1)
-    yield* notes.delete("large")
-    yield* eventually(Effect.void, () => ended.includes(waiting[0]!))
+    yield* client.collection(Notes).add({ _id: "large", text: "x".repeat(100_000) })
+    const isFull = run(Database.useSync(({ usage }) => usage!().isFull))
+    assert.isTrue(yield* Effect.delay(isFull, "70 seconds"))
+    areOld = true
+    assert.isFalse(yield* Effect.delay(isFull, "25 seconds"))
+
+    const { jobs } = yield* client.call(ListJobs, { queue: "cleanups" })
+    const unfinished = deletions.filter((id) => !reports.includes(id))
+    assert.isAbove(unfinished.length, 1)
+    assert.deepEqual(
+      jobs.map(({ id }) => id),
+      unfinished
+    )
+    assert.include(jobs[0]!.cause, "the database is full")
+    yield* client.call(SteerJobs, { queue: "cleanups", action: "retry" })
+    yield* eventually(Effect.void, () => unfinished.every((id) => reports.includes(id)))
+    assert.deepEqual(deletions, [...new Set(deletions)])
+    assert.sameMembers(reports, deletions)
   })
 )

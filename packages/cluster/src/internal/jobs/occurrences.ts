@@ -3,6 +3,7 @@
  * condition that the schedule is still due at that time. So any runner may do it, and no crash or race loses or doubles one.
  */
 import type { Database } from "@distri/core/database/node/Database"
+import { logFull } from "@distri/core/rpc/databaseFull"
 import type { Operators, SingleOperation } from "@distri/store/command/Command"
 import * as Effect from "effect/Effect"
 import * as Equal from "effect/Equal"
@@ -22,7 +23,7 @@ import { mustWait, noRoom } from "./fullDatabase.ts"
 import type { Offer, OperationsOfOffer } from "./offers.ts"
 import * as Occurrence from "./pure/Occurrence.ts"
 import { elementOf, lastJobOf, offerOf } from "./schedules.ts"
-import { itemOf } from "./stored.ts"
+import { cancellationOf, itemOf } from "./stored.ts"
 import { dueAt, timesOf } from "./timing.ts"
 
 const { collection } = Schedules
@@ -64,9 +65,23 @@ const isOutdated = (job: Job, schedule: Schedule) =>
   job.claim === undefined &&
   !Equal.equals(itemOf(job).element, elementOf(schedule))
 
-/** The job would start only once there is room, and a later occurrence may be what frees it (WF128). */
+/** The job would go on only once there is room, and a later occurrence may be what frees it (WF128). */
 const blocksFreeing = (database: Database["Service"], job: Job, { catchUp }: Schedule) =>
-  mustWait(database, job) && catchUp === "once" && (job.claim ?? job.receipts) === undefined
+  mustWait(database, job) &&
+  catchUp === "once" &&
+  (job.claim === undefined || job.claim === job.stalledClaim)
+
+/** Such a job has work to finish, or is in its last attempt. So it fails, and a retry goes on after its blocks. */
+const hasBegun = (job: Job) => job.cause === noRoom && (job.claim ?? job.receipts) !== undefined
+
+const endingOf = (job: Job): SingleOperation => {
+  const { _id: id, attempts, claim = null } = job
+  const target = { collection: Jobs.collection, id }
+  if (!hasBegun(job)) return { _tag: "DeleteDocument", ...target, if: { claim, attempts } }
+  const condition = { claim, attempts, cause: noRoom, state: "pending" }
+  const cause = `${noRoom}, and the job has given way to the next occurrence of its schedule; retry it once there is room`
+  return { _tag: "UpdateDocument", ...target, if: condition, ...cancellationOf(cause) }
+}
 
 const planOf = (
   { database }: Parts,
@@ -167,18 +182,17 @@ const advance = Effect.fnUntraced(function* (
     set: { ...next, lastAt: offer.occurrence!.at },
     unset: ["skipped", ...(offer.history ? ["history"] : [])]
   }
-  const deletions: ReadonlyArray<SingleOperation> = outdated
-    ? [
-        {
-          _tag: "DeleteDocument",
-          collection: Jobs.collection,
-          id: outdated._id,
-          if: { claim: null, attempts: outdated.attempts }
-        }
-      ]
-    : []
+  const endings = outdated ? [endingOf(outdated)] : []
   return yield* (hasJob ? Effect.succeed([]) : operationsOfOffer(offer)).pipe(
-    Effect.flatMap((additions) => update(changes, ...deletions, ...additions)),
+    Effect.flatMap((additions) => update(changes, ...endings, ...additions)),
+    Effect.tap((isWon) =>
+      isWon && outdated && hasBegun(outdated)
+        ? logFull(
+            `schedules of ${schedule.name}`,
+            `a job of ${subject()} has failed permanently, until an operator retries it`
+          )
+        : Effect.void
+    ),
     Effect.catchTag("MessageTooLarge", ({ message }) => pause(message))
   )
 })

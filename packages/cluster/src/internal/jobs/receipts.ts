@@ -48,13 +48,15 @@ const accessToJob = ({ database }: Node, job: ClaimedJob) => {
       : new JobLost(
           `this attempt at a job of ${owner} ends here, because the job was withdrawn, or another worker has taken it over`
         )
-  let isShown = false
-  const onFull = (isWaiting: boolean) => {
-    if (isWaiting === isShown) return Effect.void
-    const changes = isWaiting ? { set: { cause: noRoom, waits: 0 } } : { unset: ["cause", "waits"] }
+  let shown = [false, false]
+  const onFull = (isWaiting: boolean, isStalled = false) => {
+    if (isWaiting === shown[0] && isStalled === shown[1]) return Effect.void
+    const changes = isWaiting
+      ? { set: { cause: noRoom, waits: 0, ...(isStalled && { stalledClaim: claim }) } }
+      : { unset: ["cause", "waits", "stalledClaim"] }
     const update = { _tag: "UpdateDocument", collection, id, if: { claim }, ...changes } as const
     const updating = rawOf(database).documents.execute(update)
-    return Effect.ignore(Effect.map(updating, () => (isShown = isWaiting)))
+    return Effect.ignore(Effect.map(updating, () => (shown = [isWaiting, isStalled])))
   }
   return {
     shared: { owner, pause, isLeased: job.isLeased, onFull },
@@ -99,9 +101,9 @@ export const fenceOfJob = (node: Node, job: ClaimedJob): Receipt => {
     ...shared,
     fenceOf: "checkpoint",
     // A refusal leaves no commit in doubt, so this wait may last.
-    onFull: (isWaiting) => {
+    onFull: (isWaiting, isStalled) => {
       startMs = undefined
-      return shared.onFull(isWaiting)
+      return shared.onFull(isWaiting, isStalled)
     },
     find: Effect.flatMap(Effect.andThen(get, monotonicMs), (nowMs) =>
       nowMs - (startMs ??= nowMs) < waitMaxMs

@@ -202,6 +202,8 @@ export class Jobs extends Collection.make(`${prefix}jobs`, {
     cause: optional(Schema.String),
     /** How many workers in a row could not decode it. */
     waits: optional(Schema.Number),
+    /** Its `claim`, once that attempt waits for room however long (FL5). */
+    stalledClaim: optional(Schema.String),
     /** The hash of the queue's name and the key, while the job is in the line of that key. */
     key: optional(Schema.String),
     /** Its `key`, after a cancellation has taken it out of the line. */

@@ -30,8 +30,8 @@ export interface Receipt {
   readonly isLeased: Effect.Effect<boolean>
   /** Makes the writes that store a result. They are refused unless they are the first, and the work is this node's. */
   readonly writesOf: (text: string) => Effect.Effect<ReadonlyArray<SingleOperation>, never, DbWrite>
-  /** Runs before each wait for room in the database, and with false after the last. */
-  readonly onFull?: (isWaiting: boolean) => Effect.Effect<void>
+  /** Runs before each wait for room in the database, and with false after the last. `isStalled`: the worker waits on. */
+  readonly onFull?: (isWaiting: boolean, isStalled?: boolean) => Effect.Effect<void>
   /** Waits before the next try. */
   readonly pause: (ms: number) => Effect.Effect<void>
 }
@@ -70,7 +70,7 @@ export const commitOnce = Effect.fnUntraced(function* (
     if (Predicate.isTagged(obstacle, "DatabaseFull")) {
       hasLackedRoom = true
       yield* logFull(name, `${name} waits, and tries again`)
-      yield* receipt.onFull?.(true) ?? Effect.void
+      yield* receipt.onFull?.(true, tries >= triesBeforeWarning) ?? Effect.void
     } else if (tries % triesPerWarning === triesBeforeWarning)
       yield* warnUnlessHeld(`${name} waits, and tries again: ${obstacle.message}`)
     yield* receipt.pause(pauseMsAfter(tries))
