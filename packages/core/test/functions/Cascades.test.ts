@@ -1,6 +1,6 @@
 /** Cascades beside other writes, and those that no mutation begins. */
 import { assert } from "@effect/vitest"
-import { DateTime, Effect, Layer, Result, Schedule, Schema, Stream } from "effect"
+import { DateTime, Effect, Layer, Schedule, Schema, Stream } from "effect"
 import type { State } from "@distri/store/state/State"
 import { LogIndex } from "@distri/store/value/LogIndex"
 import { long, onPostgres } from "../../../harness/tags.ts"
@@ -11,9 +11,10 @@ import * as Gate from "../../src/functions/references/gate.ts"
 import { Notices } from "../../src/functions/references/notices.ts"
 import { bulkLoad, CloudNode, Collection, db } from "../../src/index.ts"
 import type { CollectionClient } from "../../src/database/collection/CollectionClient.ts"
+import { AddDocument, OpenSession } from "../../src/database/protocol/DocumentServices.ts"
 import type { Documents } from "../../src/database/protocol/Documents.ts"
 import { ReplicatedLog } from "../../src/log/ReplicatedLog.ts"
-import { bodyOf, type Cloud, look, once, Run } from "./mutations.ts"
+import { bodyOf, type Cloud, look, once, Run, tagOf } from "./mutations.ts"
 import {
   collections,
   comments,
@@ -154,7 +155,6 @@ test("[RF9] a reused id inherits nothing, however soon", function* (cloud) {
   assert.equal(yield* look(cloud, bodyOf(comments.count())), 0)
   yield* becomes(cloud, "comments", "")
   assert.equal(yield* storedIds(cloud, "orgs"), "a,b")
-  assert.notInclude(cloud.takeLog(), "was added again")
 })
 
 const [upsert, ticket] = [{ upsert: true } as const, { _id: "ta", org: "b" }]
@@ -166,13 +166,12 @@ type Direct = Pick<
 
 type Reuse = (it: Direct, all: Documents) => Effect.Effect<unknown, Error>
 
-const reuses: ReadonlyArray<readonly [string, RegExp, Reuse]> = [
-  ["an add", /DuplicateKey/, (it) => it.add(ticket)],
-  ["an upsert", /was deleted/, (it) => it.replace(ticket, upsert)],
-  ["an upsert at revision 0", /Revision/, (it) => it.replace(ticket, { ...upsert, ifRev: zero })],
+const reuses: ReadonlyArray<readonly [string, Reuse]> = [
+  ["an add", (it) => it.add(ticket)],
+  ["an upsert", (it) => it.replace(ticket, upsert)],
+  ["an upsert at revision 0", (it) => it.replace(ticket, { ...upsert, ifRev: zero })],
   [
     "an upsert by filter",
-    /was deleted/,
     (_, { execute }) =>
       execute({
         _tag: "UpdateDocuments",
@@ -184,7 +183,6 @@ const reuses: ReadonlyArray<readonly [string, RegExp, Reuse]> = [
   ],
   [
     "a batch",
-    /and retry/,
     (it, { execute }) =>
       Effect.flatMap(it.operations.replace(ticket, upsert), (each) =>
         execute({ _tag: "Batch", operations: [each] })
@@ -192,26 +190,79 @@ const reuses: ReadonlyArray<readonly [string, RegExp, Reuse]> = [
   ]
 ]
 
-for (const [name, refusal, reuse] of reuses)
-  test(`[RF9] ${name} that a delete overtakes inherits nothing`, function* (cloud) {
-    yield* fill(cloud)
-    const options = { listen: address(7402), seeds: [address(7401)], collections }
-    const node = yield* Layer.build(CloudNode.layer(Services, options))
-    const { documents } = yield* Effect.provide(RawDatabase, node)
-    const host = yield* Effect.provide(Host.make("overtaken"), node)
-    const gate = yield* Effect.provideService(Gate.make(host), ReplicatedLog, {} as never)
-    const remove = yield* once(run(cloud, later(tickets.delete("ta"))))
-    host.installCascadeGate!({
-      ...gate,
-      run: (batch, next) =>
-        gate.run(batch, (checked) => Effect.andThen(remove, () => next(checked)))
-    })
-    const outcome = yield* Effect.result(reuse(Collection.over(documents, Tickets), documents))
-    yield* remove
-    yield* becomes(cloud, "comments", "cb")
-    assert.match(String(Result.merge(outcome)), refusal)
-    assert.equal(yield* storedIds(cloud, "tickets"), "tb")
+/** The documents of a node on which `between` comes after the check of the first write, and before its append. */
+const overtaken = Effect.fnUntraced(function* (cloud: Cloud, between: Step, listed = collections) {
+  const options = { listen: address(7402), seeds: [address(7401)], collections: listed }
+  const node = yield* Layer.build(CloudNode.layer(Services, options))
+  const host = yield* Effect.provide(Host.make("overtaken"), node)
+  const gate = yield* Effect.provideService(Gate.make(host), ReplicatedLog, {} as never)
+  const overtake = yield* once(run(cloud, between))
+  host.installCascadeGate!({
+    ...gate,
+    run: (batch, next) =>
+      gate.run(batch, (checked) => Effect.andThen(overtake, () => next(checked)))
   })
+  return (yield* Effect.provide(RawDatabase, node)).documents
+})
+
+const addChild = comments.add({ _id: "late", ticket: "ta" })
+const races: ReadonlyArray<readonly [string, before: Step, between: Step, listed?: []]> = [
+  ["a delete", Effect.void, Effect.void],
+  ["a first child and a delete", comments.delete("ca"), addChild],
+  ["a parent's whole life", tickets.delete("ta"), inOrder(tickets.add(ticket), addChild)],
+  ["a delete, on a node without the reference,", Effect.void, Effect.void, []]
+]
+
+for (const [name, reuse] of reuses)
+  for (const [race, before, between, listed] of races)
+    (name === "an upsert" ? onPostgres(test) : test)(
+      `[RF9] ${name} that ${race} overtakes inherits nothing`,
+      function* (cloud) {
+        yield* fill(cloud)
+        yield* run(cloud, before)
+        const documents = yield* overtaken(
+          cloud,
+          inOrder(between, later(tickets.delete("ta"))),
+          listed
+        )
+        yield* reuse(Collection.over(documents, Tickets), documents)
+        assert.equal(yield* storedIds(cloud, "comments"), "cb")
+        assert.equal(yield* storedIds(cloud, "tickets"), "ta,tb")
+      }
+    )
+
+test("[RF9] nor does a parent whose children came first", function* (cloud) {
+  yield* fill(cloud)
+  yield* run(cloud, tickets.delete("ta"))
+  yield* addUnchecked(cloud, "comments", { _id: "early", ticket: "ta" })
+  const documents = yield* overtaken(
+    cloud,
+    inOrder(tickets.add(ticket), later(tickets.delete("ta")))
+  )
+  yield* Collection.over(documents, Tickets).add(ticket)
+  assert.equal(yield* storedIds(cloud, "comments"), "cb")
+})
+
+for (const idempotencyKey of [undefined, "key", "session"])
+  onPostgres(test)(
+    `[RF9] an upsert that meets a new parent and child takes effect once, with the key ${idempotencyKey}`,
+    function* (cloud) {
+      yield* fill(cloud)
+      yield* run(cloud, tickets.delete("ta"))
+      const { execute } = yield* overtaken(cloud, inOrder(tickets.add(ticket), addChild))
+      const session = yield* cloud.client.call(OpenSession, undefined)
+      const key = idempotencyKey === "session" ? `session/${session}/1` : idempotencyKey
+      const place = { collection: "tickets", id: "ta", returning: "after" } as const
+      const write = execute(
+        { _tag: "UpdateDocument", ...place, inc: { views: 1 }, ...upsert },
+        { idempotencyKey: key }
+      )
+      const { found, id, matched, version } = yield* write
+      assert.deepEqual([id, matched, found![0]!.document], ["ta", 1, { ...ticket, views: 1 }])
+      if (key) assert.deepInclude(yield* write, { id, version })
+      assert.equal(yield* storedIds(cloud, "comments"), "cb,late")
+    }
+  )
 
 onPostgres(test)("[RF9] an id is taken until its cascade has ended", function* (cloud) {
   yield* fill(cloud)
@@ -222,17 +273,22 @@ onPostgres(test)("[RF9] an id is taken until its cascade has ended", function* (
   assert.equal(yield* storedIds(cloud, "comments"), "cb")
 })
 
-long(test)("[RF9] a reuse that no check has prevented is reported", function* (cloud) {
+long(test)("[RF9] a node that lacks the reference reuses no id either", function* (cloud) {
   yield* fill(cloud)
   const { node } = yield* cloud.start(7402)
   const client = yield* startClient([7402])
-  for (const step of [orgs.delete("a"), orgs.add({ _id: "a" })])
-    yield* client.call(Run, cloud.payloadOf(bodyOf(step)), { node: node.address })
-  const log = yield* Effect.repeat(Effect.delay(Effect.sync(cloud.takeLog), 100), {
-    until: (lines) => lines.includes("added again"),
-    times: 100
-  })
-  assert.include(log, `"a" of "orgs" was added again before the cascade`)
+  const there = { node: node.address }
+  const runThere = (step: Step) =>
+    tagOf(client.call(Run, cloud.payloadOf(bodyOf(Effect.as(step, "done"))), there))
+  const [remove, add] = [orgs.delete("a"), orgs.add({ _id: "a" })]
+  assert.equal(yield* runThere(inOrder(remove, add)), "DuplicateKey")
+  yield* runThere(remove)
+  assert.equal(yield* runThere(add), "DuplicateKey")
+  const addThere = client.call(AddDocument, { collection: "orgs", document: { _id: "a" } }, there)
+  assert.include((yield* Effect.flip(addThere)).message, "still being deleted")
+  yield* becomes(cloud, "comments", "cb")
+  yield* untilSwept(cloud)
+  assert.equal((yield* addThere)._id, "a")
 })
 
 onPostgres(test)(

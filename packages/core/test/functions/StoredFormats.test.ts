@@ -6,6 +6,7 @@ import { Effect, Layer, Schema } from "effect"
 import { OrderHistory, Orders, program, Shops } from "../../../harness/orders.ts"
 import { Extension } from "../../src/cloud/Extension.ts"
 import { identify } from "../../src/cloud/internal/declarations/records.ts"
+import { References } from "../../src/database/node/internal/references.ts"
 import { originOf, uncheckedRestoreEntry } from "../../src/cloud/internal/storage/staleEvidence.ts"
 import { SetMove } from "../../src/cloud/MoveServices.ts"
 import { RawDatabase } from "../../src/database/node/RawDatabase.ts"
@@ -48,7 +49,7 @@ test(
     const { stored } = yield* join(cloud, { collections: [Items] })
     const indexes = [{ name: "code", keys: ["code"], unique: true }]
     const [record] = yield* stored("distri--declarations-v1")
-    const { id, schema } = identify(Items)
+    const { id, schema } = identify({ references: new References([Items]) }, Items)
     assert.deepEqual(record, {
       _id: "items",
       releases: [{ id, schema, indexes, isAdmitted: true }]

@@ -82,7 +82,7 @@ const maintain = Effect.fnUntraced(function* (
   for (const definition of definitions) Collection.over(host.documents, definition)
   const retirement = yield* Retirement.make(node, definitions)
   if (!hasCaughtUp) yield* Effect.orDie(throughOutages(host.latest))
-  const changed = definitions.filter((each) => !isAdmitted(host.current(), each))
+  const changed = definitions.filter((each) => !isAdmitted(host, each))
   if (changed.length > 0)
     yield* Release.admit(node, changed).pipe(Effect.catch(({ message }) => dieWithAdvice(message)))
   else isInForce.openUnsafe()

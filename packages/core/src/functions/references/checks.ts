@@ -17,7 +17,7 @@ import type { Source } from "../stored/scan.ts"
 import { upgraded } from "../stored/upgraded.ts"
 import type { DbOperation } from "../DbWrite.ts"
 import { IsAwaited } from "./awaited.ts"
-import { edgesTo, getTarget, goneWith, idsOf, visitReferrers } from "./edges.ts"
+import { edgesTo, getTarget, goneWith, idsOf, linksTo, visitReferrers } from "./edges.ts"
 import { Orphans, orphansAt } from "./orphans.ts"
 import { addedIn, findTaken, takenError } from "./reuse.ts"
 import { begunIn, valuesMax } from "./storage.ts"
@@ -125,14 +125,21 @@ const requireAll = Effect.fnUntraced(function* (
 })
 
 /** A new document under the id of a deleted one would bring back what the cascade has not reached. */
-export const checkReuse = Effect.fnUntraced(function* (applied: Applied, steps: Steps) {
+export const checkReuse = Effect.fnUntraced(function* (
+  applied: Applied,
+  steps: Steps,
+  uncascaded: ReadonlyArray<string> = []
+) {
   const { after, changes, definition } = applied
   const { collection } = definition
-  if (after.host.references.to(collection).every(({ onDelete }) => onDelete === "refuse")) return
+  if (linksTo(after, collection).length === 0) return
   const ids = addedIn(changes)
   if (ids.length === 0) return
   yield* steps.followCascades()
-  const freed = new Set(changes.flatMap(({ id, kind }) => (kind === "expired" ? id : [])))
+  const freed = new Set([
+    ...uncascaded,
+    ...changes.flatMap(({ id, kind }) => (kind === "expired" ? id : []))
+  ])
   const id = yield* findTaken(steps.source?.() ?? after, { collection, ids, freed })
   if (id !== undefined) return yield* takenError(collection, id)
 })

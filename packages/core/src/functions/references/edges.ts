@@ -7,6 +7,7 @@ import type { Any } from "../../database/collection/Collection.ts"
 import { idsAt } from "../../database/collection/internal/checkedReferences.ts"
 import { fieldOf } from "../../database/collection/internal/upgrades/differences.ts"
 import { suppliedBy } from "../../database/collection/internal/upgrades/supplied.ts"
+import { foreignLinks, type Link } from "../../database/node/internal/referenceRecords.ts"
 import type { Edge, References } from "../../database/node/internal/references.ts"
 import { getStored, noCorrection, scan, type Source, type Visit } from "../stored/scan.ts"
 import { upgraded, upgradesFor } from "../stored/upgraded.ts"
@@ -38,7 +39,7 @@ export const getTarget = (
 }
 
 /** For the stored documents that have one of `values` at the field of `edge`. */
-export const referring = ({ from, path }: Edge, values: ReadonlyArray<string>) => ({
+export const referring = ({ from, path }: Link, values: ReadonlyArray<string>) => ({
   collection: from.collection,
   filter: { [path]: { $in: values } }
 })
@@ -101,8 +102,25 @@ export const hasDependents = Effect.fnUntraced(function* (source: Source, gone: 
     if (edge.onDelete === "refuse") continue
     if ((yield* findReferrers(source, edge, gone.values, 1)).length > 0) return true
   }
-  return false
+  let isFound = false
+  if (gone.values.length > 0 && gone.key === "_id")
+    for (const link of foreignLinks(source.state, source.host.references, gone.collection)) {
+      const read = { ...referring(link, gone.values), limit: 1 }
+      if (!isFound) yield* scan(source, noCorrection, read, () => (isFound = true))
+    }
+  return isFound
 })
+
+/** The references by which a delete in `collection` cascades or clears, also those that only other releases declare. */
+export const linksTo = (
+  { host: { references }, state }: Source,
+  collection: string
+): Array<Link> => [
+  ...references
+    .to(collection)
+    .filter(({ key, onDelete }) => key === "_id" && onDelete !== "refuse"),
+  ...foreignLinks(state, references, collection)
+]
 
 /** Those of at most `valuesMax` values that no document has. */
 export const missingOf = Effect.fnUntraced(function* (source: Source, gone: Gone) {

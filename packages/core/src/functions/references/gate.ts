@@ -4,28 +4,32 @@
  * A dry run tells what such a write will delete and add. A notice (`notices.ts`) is committed before a delete, and
  * settled before its caller gets the result. An add waits for the cascade of an earlier document with its id.
  *
- * **Gotcha**: the dry run is not a part of the command. `strays.ts` finds the deletes that it has not foreseen.
+ * **Gotcha**: the dry run is not a part of the command. `strays.ts` finds the deletes that it has not foreseen, and
+ * `guards.ts` stops the adds.
  */
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import { applyOperation } from "@distri/store/apply/apply"
 import { dryRun } from "@distri/store/apply/Draft"
-import type { Command, Operation, UserOperation } from "@distri/store/command/Command"
+import type { Command, Operation, Update, UserOperation } from "@distri/store/command/Command"
 import { expireMax } from "@distri/store/command/Limits"
-import { ConditionFailed, type Refused } from "@distri/store/command/Refusal"
+import { ConditionFailed } from "@distri/store/command/Refusal"
 import type { State } from "@distri/store/state/State"
 import * as Tree from "@distri/store/tree/Tree"
 import { date } from "@distri/store/value/Compare"
 import { LogTime } from "@distri/store/value/LogIndex"
 import type { Change } from "@distri/store/watch/Change"
 import * as Work from "@distri/store/Work"
+import { operationsOf } from "../../database/collection/internal/transaction/validators.ts"
 import type { CascadeGate } from "../../database/node/internal/cascadeGate.ts"
 import {
   type Batch,
   isRetry,
   type Proposal,
+  type Propose,
   proposeValid
 } from "../../database/node/internal/propose.ts"
+import { foreignLinks } from "../../database/node/internal/referenceRecords.ts"
 import type { WriteError } from "../../database/protocol/DatabaseError.ts"
 import { reject } from "../../database/protocol/internal/refusals.ts"
 import { swapKeyPrefix } from "../../database/protocol/internal/swapKey.ts"
@@ -34,52 +38,40 @@ import { ReplicatedLog, Unavailable } from "../../log/ReplicatedLog.ts"
 import { millisOf } from "../../millisOf.ts"
 import type { Host } from "../Host.ts"
 import { isFault } from "../internal/isFault.ts"
-import { noCorrection, scan, type Source, sourceOf } from "../stored/scan.ts"
-import { goneWith, hasDependents } from "./edges.ts"
+import { noCorrection, scan, sourceOf } from "../stored/scan.ts"
+import { goneWith } from "./edges.ts"
+import * as Guards from "./guards.ts"
 import { type Notice, noticesOf, settle, store } from "./notices.ts"
 import { addedIn, findTaken, whyTaken } from "./reuse.ts"
 import { type Gone, merge } from "./storage.ts"
-import * as Upserts from "./upserts.ts"
 
 /** `ExpireDocuments` also removes what expires on its way to the log. */
 const expiryMarginMs = 2000
 const [waitMaxMs, waitStepMs] = [2000, 50]
+/** How often a write is checked and appended, while other writes make its guards fail. */
+const roundsMax = 5
 
 interface Gate {
   readonly host: Host
   readonly engine: ExternalDocuments | undefined
-  /** The collections in which a delete cascades or clears. */
+  /** The collections in which a delete cascades or clears, by this node's references. */
   readonly parents: ReadonlySet<string>
 }
 
+/** `follows`: whether this node cascades the deletes outside mutations. */
 export const make = Effect.fnUntraced(function* (
-  host: Host
+  host: Host,
+  follows: boolean = true
 ): Effect.fn.Return<CascadeGate, never, ReplicatedLog> {
   const followed = host.references.edges.filter(({ onDelete }) => onDelete !== "refuse")
-  const parents = new Set(followed.map(({ to }) => to.collection))
+  const parents = new Set(follows ? followed.map(({ to }) => to.collection) : [])
   const gate: Gate = { host, parents, engine: (yield* ReplicatedLog).documents }
   return {
     appliesTo: ({ kind, proposals }) =>
       kind !== "commits" && proposals.some(({ command }) => concerns(gate, command.operation)),
-    run: Effect.fnUntraced(function* (batch, next) {
-      const startMs = host.elapsedMs()
-      const { checked, notices } = yield* prepare(gate, batch).pipe(
-        Effect.catchDefect((defect) => (isFault(Object(defect)) ? notStarted : Effect.die(defect))),
-        Effect.catch((error) =>
-          error._tag === "Unavailable" ? Effect.fail(error) : notRecorded(host, error)
-        ),
-        Effect.timeoutOrElse({ duration: 0.8 * millisOf(batch.timeout), orElse: () => notStarted })
-      )
-      const leftMs = () => Math.max(1, startMs + millisOf(batch.timeout) - host.elapsedMs())
-      const results = yield* proposeValid(next, checked, { ...batch, timeout: leftMs() })
-      const mayFollow = results.some((each) => Result.isFailure(each) && isFault(each.failure))
-      if (notices.length > 0 && !mayFollow)
-        yield* Effect.timeoutOption(settleAll(host, notices), leftMs() / 2)
-      return results.map((each, at) =>
-        Upserts.explain(batch.proposals[at]!.command.operation, each)
-      )
-    }),
+    run: (batch, next) => run(gate, batch, next, 1),
     expiring: Effect.fnUntraced(function* (expire) {
+      if (!follows) return yield* expire
       // A node may lead while it still applies its log, and then has not seen all parents.
       yield* host.latest
       const notices = (yield* dueSoon(gate)).flatMap((gone) => noticesOf(host, gone, "delete"))
@@ -88,6 +80,40 @@ export const make = Effect.fnUntraced(function* (
       yield* settleAll(host, notices)
     })
   }
+})
+
+const run = Effect.fnUntraced(function* (
+  gate: Gate,
+  batch: Batch,
+  next: Propose,
+  round: number
+): Effect.fn.Return<Effect.Success<ReturnType<Propose>>, Unavailable> {
+  const { host } = gate
+  const startMs = host.elapsedMs()
+  const { checked, notices } = yield* prepare(gate, batch).pipe(
+    Effect.catchDefect((defect) => (isFault(Object(defect)) ? notStarted : Effect.die(defect))),
+    Effect.catch((error) =>
+      error._tag === "Unavailable" ? Effect.fail(error) : notRecorded(host, error)
+    ),
+    Effect.timeoutOrElse({ duration: 0.8 * millisOf(batch.timeout), orElse: () => notStarted })
+  )
+  const leftMs = () => Math.max(1, startMs + millisOf(batch.timeout) - host.elapsedMs())
+  const results = yield* proposeValid(next, checked, { ...batch, timeout: leftMs() })
+  const mayFollow = results.some((each) => Result.isFailure(each) && isFault(each.failure))
+  if (notices.length > 0 && !mayFollow)
+    yield* Effect.timeoutOption(settleAll(host, notices), leftMs() / 2)
+  const outcomes = batch.proposals.map(({ command }, at) =>
+    Guards.unwrap(command.operation, results[at]!)
+  )
+  const again = batch.proposals.map((each, at) => Guards.again(each, results[at]!))
+  const proposals = again.filter((each) => each !== undefined)
+  if (proposals.length === 0 || round === roundsMax) return outcomes
+  const later = yield* run(gate, { ...batch, proposals, timeout: leftMs() }, next, round + 1).pipe(
+    // The other writes of the batch have taken effect.
+    Effect.catch((error) => Effect.succeed(proposals.map(() => Result.fail(error))))
+  )
+  let at = 0
+  return outcomes.map((outcome, position) => (again[position] ? later[at++]! : outcome))
 })
 
 const notStarted = Effect.fail(new Unavailable({ reason: "NoLeader" }))
@@ -106,15 +132,20 @@ const settleAll = (host: Host, notices: ReadonlyArray<Notice>) =>
     { concurrency: 8 }
   )
 
+const isParent = ({ host, parents }: Gate, collection: string) =>
+  parents.has(collection) || foreignLinks(host.current(), host.references, collection).length > 0
+
 /** Whether it may remove a parent, or reuse the id of one. */
 const concerns = (gate: Gate, operation: Operation): boolean => {
   if (operation._tag === "Batch") return operation.operations.some((each) => concerns(gate, each))
-  if (!("collection" in operation) || !gate.parents.has(operation.collection)) return false
+  if (!("collection" in operation)) return false
   const { _tag, collection } = operation
+  const namesId =
+    _tag === "AddDocument" ? "_id" in operation.document : (operation as Update).upsert === true
+  if (!gate.parents.has(collection)) return namesId && isParent(gate, collection)
   if (_tag === "DeleteDocument" || _tag === "DeleteDocuments") return true
   if (_tag !== "AddDocument" && _tag !== "UpdateDocument" && _tag !== "UpdateDocuments")
     return false
-  const namesId = _tag === "AddDocument" ? "_id" in operation.document : operation.upsert === true
   const stored = Tree.get(gate.host.current().collections, collection)
   if (stored?.options.expires === undefined) return namesId
   // A write removes an expired document whose unique key or room it needs.
@@ -149,17 +180,19 @@ const planFor = Effect.fnUntraced(function* (gate: Gate, { proposals, timeout }:
     > {
       const { command } = proposal
       if (!concerns(gate, command.operation)) return Result.succeed(proposal)
-      const source = sourceOf(host, state)
-      const updated = yield* Upserts.parentsOf(source, gate.parents, command.operation)
-      const outcome = yield* foresee(gate, state, command, gone.delete, updated.length > 0)
-      const { after, error, isLasting, removed } = outcome
+      const { after, error, guards, isLasting, removed } = yield* foresee(
+        gate,
+        state,
+        command,
+        gone.delete
+      )
       if (error !== undefined && !(yield* wasApplied(gate, command))) {
         mayWait ||= !isLasting
         return Result.fail(error)
       }
       for (const [kind, each] of removed) gone[kind].push(each)
       state = after
-      return Upserts.withoutReuse(proposal, updated, state.language)
+      return Guards.add(proposal, guards, state.language)
     })
   )
   const notices = (["delete", "swap", "unknown"] as const).flatMap((kind) =>
@@ -170,12 +203,12 @@ const planFor = Effect.fnUntraced(function* (gate: Gate, { proposals, timeout }:
 
 /** `earlier` is what the commands before it in its batch delete. */
 const foresee = Effect.fnUntraced(function* (
-  { host, parents }: Gate,
+  gate: Gate,
   state: State,
   command: Command,
-  earlier: ReadonlyArray<Gone>,
-  upsertsParent: boolean
+  earlier: ReadonlyArray<Gone>
 ) {
+  const { host } = gate
   const source = sourceOf(host, state)
   const { draft, result } = yield* source.run(() => {
     const own = dryRun(state)
@@ -183,13 +216,19 @@ const foresee = Effect.fnUntraced(function* (
     return Work.andThen(work, (outcome) => ({ draft: own, result: outcome }))
   })
   const removed: Array<readonly [Notice["kind"], Gone]> = []
+  const operations = operationsOf(command.operation as UserOperation)
+  const parents = new Set(operations.map((it) => it.collection).filter((it) => isParent(gate, it)))
+  const targets = operations.map((it) =>
+    parents.has(it.collection) ? Guards.targetOf(it) : undefined
+  )
+  const changes = result._tag === "Written" ? draft.changes : []
+  const guards = yield* Guards.find(host, source, operations, targets, changes)
   if (result._tag !== "Written") {
-    // In the log it could succeed, should that parent be deleted or expire on the way.
-    const isEarly = upsertsParent || (yield* addsParent(source, result))
+    // Its guards would fail again and again, if it deletes a parent that it then adds.
+    const isEarly = guards.some(({ position }) => position > 0)
     const error = isEarly ? Result.merge(reject(result)) : undefined
-    return { after: state, removed, isLasting: true, error }
+    return { after: state, guards, removed, isLasting: true, error }
   }
-  const { changes, state: after } = draft
   const kind = kindOf(command)
   let [issue, isLasting] = ["", false]
   for (const collection of parents) {
@@ -203,7 +242,7 @@ const foresee = Effect.fnUntraced(function* (
       if (change.kind !== "deleted" && change.kind !== "expired") continue
       const cause = change.kind === "expired" ? "delete" : kind
       if (cause === "delete") freed.add(change.id)
-      if (last.get(change.id) !== change) continue
+      if (last.get(change.id) !== change || !gate.parents.has(collection)) continue
       for (const gone of goneWith(host.references, collection, [change.before!.document]))
         removed.push([cause, gone])
     }
@@ -216,15 +255,9 @@ const foresee = Effect.fnUntraced(function* (
       ? `"${taken}" of "${collection}" cannot be deleted and added in one write, because documents refer to it; replace it, or delete it first`
       : whyTaken(collection, taken)
   }
-  return { after, removed, isLasting, error: issue ? new ConditionFailed({ issue }) : undefined }
+  const error = issue ? new ConditionFailed({ issue }) : undefined
+  return { after: draft.state, guards, removed, isLasting, error }
 })
-
-const addsParent = (source: Source, refused: Refused) => {
-  const reason = refused._tag === "BatchRefused" ? refused.reason : refused
-  return reason._tag === "DuplicateKey" && reason.index === "_id"
-    ? hasDependents(source, { collection: reason.collection, key: "_id", values: [reason.id] })
-    : Effect.succeed(false)
-}
 
 /** A bulk load has the key only for a swap across batches. Otherwise it shows by the form of its batch. */
 const kindOf = ({ operation, sender }: Command): Notice["kind"] => {

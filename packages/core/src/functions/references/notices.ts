@@ -70,7 +70,7 @@ export const store = Effect.fnUntraced(function* (host: Host, notices: ReadonlyA
   )
 })
 
-const createIfMissing = (host: Host, collection: string) =>
+export const createIfMissing = (host: Host, collection: string) =>
   Tree.get(host.current().collections, collection) === undefined
     ? Effect.catchTag(
         host.write({ _tag: "CreateCollection", collection }),

@@ -1,15 +1,20 @@
 /** Keeps a new document from inheriting what referred to an earlier one with its id (RF9). */
 import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"
+import { memoize } from "effect/Function"
 import { DuplicateKey } from "@distri/store/command/Refusal"
 import type { Change } from "@distri/store/watch/Change"
+import type { References } from "../../database/node/internal/references.ts"
 import type { Source } from "../stored/scan.ts"
 import { hasDependents } from "./edges.ts"
 import { type Notice, Notices } from "./notices.ts"
-import { Cascades, names, recordsIn, valuesMax } from "./storage.ts"
+import { Cascades, type Gone, names, recordsIn, valuesMax } from "./storage.ts"
 
 export const addedIn = (changes: ReadonlyArray<Change>): Array<string> =>
   changes.flatMap(({ id, kind }) => (kind === "added" ? id : []))
+
+/** The deletes that a node has seen, and that may still need a notice (`strays.ts`). */
+export const straysOf = memoize<References, Set<Gone>>(() => new Set())
 
 export interface Addition {
   readonly collection: string
@@ -28,6 +33,7 @@ export const findTaken = Effect.fnUntraced(function* (source: Source, addition: 
   const { collection, freed, ids, isLoad } = addition
   const notices = (yield* recordsIn(source, Notices.collection)) as ReadonlyArray<Notice>
   const records = [
+    ...(isLoad ? [] : straysOf(source.host.references)),
     ...(yield* recordsIn(source, Cascades.collection)),
     ...notices.filter(({ kind }) => kind === "delete" || (kind === "unknown" && !isLoad))
   ]

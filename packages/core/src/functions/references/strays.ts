@@ -2,15 +2,20 @@
  * Writes the notice for a delete that came without one: from a node that lacks the reference, or
  * unforeseen by `gate.ts` (RF7). Each node looks at once, because what a restore writes later is not left over. The
  * leader writes first, so the other nodes usually write nothing.
+ *
+ * Until then, each node remembers the delete, so that no write reuses its id (RF9). A node that lacks the reference
+ * does only that.
  */
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import * as Schedule from "effect/Schedule"
+import { foreignLinks } from "../../database/node/internal/referenceRecords.ts"
 import { ReplicatedLog } from "../../log/ReplicatedLog.ts"
 import type { Host } from "../Host.ts"
 import { sourceOf } from "../stored/scan.ts"
 import { goneWith, hasDependents, missingOf } from "./edges.ts"
 import { Notices, noticesOf, store } from "./notices.ts"
+import { straysOf } from "./reuse.ts"
 import { Cascades, chunksOf, type Gone, merge, names, recordsIn } from "./storage.ts"
 import { warnOfDangling } from "./sweep.ts"
 
@@ -19,24 +24,36 @@ const engineRestMs = 100
 const othersWaitMs = 30_000
 const notedMax = 200_000
 
-/** Never ends. */
-export const adopt = Effect.fnUntraced(function* (host: Host) {
+/** Never ends. `follows`: whether this node cascades the deletes outside mutations. */
+export const adopt = Effect.fnUntraced(function* (host: Host, follows: boolean) {
+  const { references } = host
+  const remembered = straysOf(references)
+  const forget = (all: ReadonlyArray<Gone>) => all.forEach((each) => remembered.delete(each))
   const { leads } = yield* ReplicatedLog
+  // The entries that a node applies at its start have been followed already.
+  if (follows) yield* Effect.retry(host.latest, Schedule.spaced("1 second"))
   const noted: Array<Gone> = []
   /** Of entries whose state is not published yet. */
   const applied: Array<Gone> = []
   const hasWork = Latch.makeUnsafe()
   host.onChanges({
     push: (_, changes) => {
-      const isOfSweep = changes.some(({ collection }) => collection === Cascades.collection)
-      if (isOfSweep || noted.length >= notedMax) return
       let gone: Array<Gone> | undefined
-      for (const change of changes)
-        if (change.kind === "deleted" || change.kind === "expired")
-          (gone ??= []).push(
-            ...goneWith(host.references, change.collection, [change.before!.document])
-          )
-      if (gone) applied.push(...merge(gone))
+      for (const change of changes) {
+        if (change.kind !== "deleted" && change.kind !== "expired") continue
+        const { before, collection, id } = change
+        if (follows && references.to(collection).length > 0)
+          (gone ??= []).push(...goneWith(references, collection, [before!.document]))
+        else if (foreignLinks(host.current(), references, collection).length > 0)
+          (gone ??= []).push({ collection, key: "_id", values: [id] })
+      }
+      if (gone === undefined || noted.length >= notedMax) return
+      // An entry of the sweep, or a mutation that leaves a remainder.
+      if (changes.some(({ collection }) => collection === Cascades.collection)) return
+      for (const each of merge(gone)) {
+        applied.push(each)
+        remembered.add(each)
+      }
     },
     reset: () => {}
   })
@@ -46,20 +63,26 @@ export const adopt = Effect.fnUntraced(function* (host: Host) {
     hasWork.openUnsafe()
   })
   const record = Effect.fnUntraced(function* (all: ReadonlyArray<Gone>) {
+    const own = all.filter(({ collection }) => follows && references.to(collection).length > 0)
     if (!(yield* leads)) yield* Effect.sleep(othersWaitMs)
-    for (const gone of all)
+    for (const gone of own)
       yield* patiently(
         Effect.flatMap(unrecorded(host, gone), (rest) =>
           store(host, rest ? noticesOf(host, rest, "unknown") : [])
         )
       )
+    if (own.length < all.length) yield* Effect.sleep(2 * othersWaitMs)
+    forget(all)
   })
   for (;;) {
     yield* Effect.andThen(hasWork.await, Effect.yieldNow)
     hasWork.closeUnsafe()
-    const due = merge(noted.splice(0)).flatMap(chunksOf)
+    const seen = noted.splice(0)
+    const due = merge(seen).flatMap(chunksOf)
     const found = yield* Effect.forEach(due, (gone) => patiently(unrecorded(host, gone)))
     const strays = found.filter((each) => each !== undefined)
+    for (const each of strays) remembered.add(each)
+    forget(seen)
     if (strays.length > 0) yield* Effect.forkChild(record(strays))
     if (host.isExternal) yield* Effect.sleep(engineRestMs)
   }

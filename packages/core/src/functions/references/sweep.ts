@@ -142,7 +142,7 @@ export const commit = (host: Host, batch: Step) =>
   })
 
 /** Makes a commit fail unless so many documents match as do now. */
-const counted = Effect.fnUntraced(function* ({ run, state }: Source, query: Read) {
+export const counted = Effect.fnUntraced(function* ({ run, state }: Source, query: Read) {
   if (Tree.get(state.collections, query.collection) === undefined) return []
   const read = { ...query, count: true } as const
   const result = yield* run(() => runRead(dryRun(state), read))

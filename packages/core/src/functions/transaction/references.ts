@@ -3,10 +3,14 @@ import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"
 import { pageMax } from "@distri/store/command/Limits"
 import type { Any } from "../../database/collection/Collection.ts"
+import { foreignLinks } from "../../database/node/internal/referenceRecords.ts"
 import type { DbError, DbOperation } from "../DbWrite.ts"
+import * as Limits from "../internal/limits.ts"
 import * as Cascade from "../references/cascade.ts"
 import * as Checks from "../references/checks.ts"
+import { linksTo, referring } from "../references/edges.ts"
 import { orphansAt } from "../references/orphans.ts"
+import { addedIn } from "../references/reuse.ts"
 import { keptIn } from "../references/storage.ts"
 import type { Applied } from "./apply.ts"
 import type { Transaction } from "./Transaction.ts"
@@ -34,7 +38,8 @@ export const needsMarker = (tx: Transaction, { collection }: Any): boolean =>
   tx.host.references.mayRefuseCascade(collection) && !keptIn(tx.draft.state)
 
 export const mayBreak = (tx: Transaction, applied: Applied): boolean =>
-  hasReferences(tx, applied.definition) && !Checks.keepsReferences(applied)
+  (hasReferences(tx, applied.definition) || foreignTo(tx, applied.definition).length > 0) &&
+  !Checks.keepsReferences(applied)
 
 export const check = (tx: Transaction, applied: Applied): Effect.Effect<Walk, DbError> => {
   const { definition } = applied
@@ -45,7 +50,8 @@ export const check = (tx: Transaction, applied: Applied): Effect.Effect<Walk, Db
     dependOnIds: (target, ids) => dependOnIds(tx, target, ids),
     visibleIn: (target) => tx.rules?.visibleIn(target) ?? Effect.undefined
   }
-  const isReferenced = tx.host.references.to(definition.collection).length > 0
+  const isReferenced =
+    tx.host.references.to(definition.collection).length + foreignTo(tx, definition).length > 0
   return isReferenced ? checkBothWays(tx, applied, steps) : Checks.checkTargets(applied, steps)
 }
 
@@ -54,10 +60,29 @@ const checkBothWays = Effect.fnUntraced(function* (
   applied: Applied,
   steps: Checks.Steps
 ) {
-  yield* Checks.checkReuse(applied, steps)
+  yield* foreignTo(tx, applied.definition).length > 0
+    ? checkForeignReuse(tx, applied, steps)
+    : Checks.checkReuse(applied, steps)
   yield* dependOnUpserted(tx, applied)
   yield* Checks.checkTargets(applied, steps)
   return yield* Checks.checkRefusals(applied, steps)
+})
+
+/** Along a reference that this node lacks, its own deletes do not cascade, and its commit knows of no marker (RF9). */
+const checkForeignReuse = Effect.fnUntraced(function* (
+  tx: Transaction,
+  applied: Applied,
+  steps: Checks.Steps
+) {
+  const [{ definition }, ids] = [applied, addedIn(applied.changes)]
+  if (ids.length === 0) return
+  const deleted = [...tx.host.uncommittedChanges(), ...tx.draft.changes].flatMap((each) =>
+    each.collection === definition.collection && each.kind === "deleted" ? each.id : []
+  )
+  yield* Checks.checkReuse(applied, steps, deleted)
+  if (usageOf(tx).upserts++ >= upsertsMax) return
+  for (const link of foreignTo(tx, definition))
+    yield* tx.read({ ...referring(link, ids), count: true }, Limits.matches)
 })
 
 export const mayCascade = (tx: Transaction, { changes, definition }: Applied): boolean =>
@@ -117,14 +142,16 @@ export const retryPastOrphans = <A>(
 const hasReferences = ({ host: { references } }: Transaction, { collection }: Any) =>
   references.from(collection).length > 0 || references.to(collection).length > 0
 
+const foreignTo = ({ draft, host }: Transaction, { collection }: Any) =>
+  foreignLinks(draft.state, host.references, collection)
+
 const usageOf = (tx: Transaction) => (tx.references ??= new Usage())
 
 /** The document of an upsert may be deleted before the commit, which would then reuse its id unchecked (RF9). */
 const dependOnUpserted = (tx: Transaction, { changes, definition, operation }: Applied) => {
   if (operation._tag !== "UpdateDocument" || operation.upsert !== true) return Effect.void
   if (changes.some(({ kind }) => kind === "added")) return Effect.void
-  const edges = tx.host.references.to(definition.collection)
-  if (edges.every(({ onDelete }) => onDelete === "refuse")) return Effect.void
+  if (linksTo(tx.source(), definition.collection).length === 0) return Effect.void
   return usageOf(tx).upserts++ < upsertsMax
     ? dependOnIds(tx, definition, [operation.id])
     : tx.reader.followCascades()

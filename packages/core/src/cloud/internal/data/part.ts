@@ -6,7 +6,6 @@ import type * as Collection from "../../../database/collection/Collection.ts"
 import { suppliedBy } from "../../../database/collection/internal/upgrades/supplied.ts"
 import type { References } from "../../../database/node/internal/references.ts"
 import * as Gate from "../../../functions/references/gate.ts"
-import { reportInherited } from "../../../functions/references/inherited.ts"
 import { settleAbandoned } from "../../../functions/references/notices.ts"
 import { adopt } from "../../../functions/references/strays.ts"
 import { sweep } from "../../../functions/references/sweep.ts"
@@ -39,15 +38,21 @@ export const partsFor = (
   const listed = [options.collections ?? []].flat().filter((each) => each?.document?.ast)
   const changing = listed.filter((each) => suppliedBy(each) !== undefined)
   const all = [...provided().flatMap(({ collections }) => collections), ...listed]
+  // The accounts had no such cascade before, so only a program that asks for references gets it.
+  const follows = listed.some(({ declaredReferences }) => declaredReferences?.length)
   const declarations = ListDeclarations.toLayer(() =>
-    Effect.sync(() => all.map((each) => identify(each).id))
+    Effect.sync(() => all.map((each) => identify({ references }, each).id))
   )
   const edits = partOf(
     [...editServices, ...bulkEditServices, ...restoreServices, ListDeclarations],
-    Layer.merge(Edits.layer(all, node), declarations)
+    Layer.mergeAll(
+      Edits.layer(all, node),
+      declarations,
+      Layer.effectDiscard(startGate(node, follows))
+    )
   )
   if (changing.length + references.edges.length === 0) return [edits]
-  return [partOf(upkeepServices, Layer.unwrap(start(options, listed, changing, node))), edits]
+  return [partOf(upkeepServices, Layer.unwrap(start(options, changing, node, follows))), edits]
 }
 
 const partOf = (services: NodePart["services"], handlers: Layer.Any): NodePart => ({
@@ -56,11 +61,18 @@ const partOf = (services: NodePart["services"], handlers: Layer.Any): NodePart =
   handlers: handlers as never
 })
 
+/** Every node needs these, because another release may declare a reference. */
+const startGate = Effect.fnUntraced(function* (node: string, follows: boolean) {
+  const host = yield* Host.make(node)
+  host.installCascadeGate?.(yield* Gate.make(host, follows))
+  yield* Effect.forkScoped((yield* Halt).guard(Effect.orDie(adopt(host, follows))))
+})
+
 const start = Effect.fnUntraced(function* (
   { migrateAfter = false }: Options,
-  listed: ReadonlyArray<Collection.Any>,
   changing: ReadonlyArray<Collection.Any>,
-  node: string
+  node: string,
+  follows: boolean
 ) {
   const host = yield* Host.make(node)
   const { guard } = yield* Halt
@@ -79,13 +91,7 @@ const start = Effect.fnUntraced(function* (
     Effect.forkScoped(guard(Effect.orDie(work)))
   if (host.references.edges.length > 0)
     yield* fork(sweep(host, commitWithTriggers(host, migrator.runner)))
-  // The accounts had no such cascade before, so only a program that asks for references gets it.
-  if (listed.some(({ declaredReferences }) => declaredReferences?.length)) {
-    host.installCascadeGate?.(yield* Gate.make(host))
-    yield* fork(settleAbandoned(host))
-    yield* fork(Effect.andThen(caughtUp, reportInherited(host)))
-    yield* fork(Effect.andThen(caughtUp, adopt(host)))
-  }
+  if (follows) yield* fork(settleAbandoned(host))
   // A default stays in a schema for good, and to read all documents of an engine at each start would cost too much.
   for (const definition of changing.filter(({ upgrades }) => upgrades?.length || !host.isExternal))
     yield* fork(

@@ -112,7 +112,7 @@ export const check = Effect.fnUntraced(function* (
   const expires = isConfirmed ? undefined : own.expires
   // The store cannot find the duplicates that only an upgrade or a default shows.
   const unique = uniqueOnSupplied(definition).filter(isNewUniqueIn(stored.indexes))
-  const { schema } = identify(definition)
+  const { schema } = identify(host, definition)
   const isKnown = retired.some((each) => each.isAdmitted && each.schema === schema)
   if (isKnown && expires === undefined && unique.length === 0) return
   const total = Base.size(Tree.get(state.collections, collection)!)

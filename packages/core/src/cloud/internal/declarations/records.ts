@@ -11,6 +11,8 @@ import * as Tree from "@distri/store/tree/Tree"
 import { equals } from "@distri/store/value/Compare"
 import * as Fingerprint from "@distri/store/value/Fingerprint"
 import type { Any } from "../../../database/collection/Collection.ts"
+import { declaredLinks, type Link } from "../../../database/node/internal/referenceRecords.ts"
+import type { References } from "../../../database/node/internal/references.ts"
 import { declarationsCollection as collection } from "../../../database/node/internal/systemCollections.ts"
 import type { Declaration } from "../../../database/node/pure/Declarations.ts"
 import type { WriteError } from "../../../database/protocol/DatabaseError.ts"
@@ -22,6 +24,8 @@ export type Release = Declaration & {
   readonly id: string
   /** The fingerprint of its schema and upgrades. */
   readonly schema: string
+  /** The references to the collection, if it has any. */
+  readonly links?: ReadonlyArray<Link>
   /** The stored documents matched it, and its restrictions have come into force. Its nodes can always restart. */
   readonly isAdmitted: boolean
   /** Its nodes have stopped, but may return. Meanwhile its expiry deletes nothing. */
@@ -36,15 +40,26 @@ export const declarationOf = (source: Declaration): Declaration => ({
   ...pickDefined(source, ["expires", "documentsMax", "bytesMax"])
 })
 
-export const identify = memoize((definition: Any) => {
-  // A recursive schema that makes new parts without end has no fingerprint.
-  const schema = Result.getOrElse(
-    Result.try(() => fingerprintOf(definition)),
-    () => "recursive"
-  )
-  const text = JSON.stringify([definition.collection, schema, declarationOf(definition)])
-  return { id: Fingerprint.of(text).toString(36), schema }
-})
+const identifier = memoize((references: References) =>
+  memoize((definition: Any) => {
+    // A recursive schema that makes new parts without end has no fingerprint.
+    const schema = Result.getOrElse(
+      Result.try(() => fingerprintOf(definition)),
+      () => "recursive"
+    )
+    const links = declaredLinks(references, definition.collection)
+    const text = JSON.stringify([
+      definition.collection,
+      schema,
+      declarationOf(definition),
+      ...links
+    ])
+    return { id: Fingerprint.of(text).toString(36), schema, ...(links.length > 0 && { links }) }
+  })
+)
+
+export const identify = ({ references }: Pick<Host, "references">, definition: Any) =>
+  identifier(references)(definition)
 
 /** Every node has these records in memory, also with an engine. */
 const recordIn = ({ collections }: State, name: string) => {
@@ -55,9 +70,9 @@ const recordIn = ({ collections }: State, name: string) => {
 export const releasesIn = (state: State, { collection: name }: Any): ReadonlyArray<Release> =>
   (recordIn(state, name)?.document["releases"] ?? []) as ReadonlyArray<Release>
 
-export const isAdmitted = (state: State, definition: Any): boolean =>
+export const isAdmitted = (host: Host, definition: Any, state = host.current()): boolean =>
   releasesIn(state, definition).some(
-    (each) => each.id === identify(definition).id && each.isAdmitted
+    (each) => each.id === identify(host, definition).id && each.isAdmitted
   )
 
 const lostRace = ["CollectionExists", "DuplicateKey", "RevisionMismatch"]

@@ -43,7 +43,7 @@ interface Change {
 }
 
 /** Undefined if the collection does not exist, or needs no change. */
-const plan = ({ deferred }: Node, state: State, definition: Any, change: Change) => {
+const plan = ({ deferred, host }: Node, state: State, definition: Any, change: Change) => {
   const actual = storedIn(state, definition)
   if (actual === undefined) return undefined
   const { own, stored } = wantedBy(definition, actual)
@@ -54,7 +54,7 @@ const plan = ({ deferred }: Node, state: State, definition: Any, change: Change)
   const releases = Records.releasesIn(state, definition)
   const isRetired = ({ id }: Records.Release) => change.retired?.includes(id) === true
   const others = releases.filter(
-    (each) => !isRetired(each) && each.id !== Records.identify(definition).id
+    (each) => !isRetired(each) && each.id !== Records.identify(host, definition).id
   )
   const paused = others.filter((each) => each.isPaused && each.expires !== change.resumes)
   const next = Declarations.target(
@@ -142,7 +142,7 @@ export const record = (host: Host, definition: Any, isAdmitted: boolean) =>
     const own = {
       ...declared,
       indexes,
-      ...Records.identify(definition),
+      ...Records.identify(host, definition),
       isAdmitted,
       ...(borrowed.length > 0 && { borrowed })
     }

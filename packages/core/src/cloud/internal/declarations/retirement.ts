@@ -25,7 +25,7 @@ export const make = Effect.fnUntraced(function* (
   definitions: ReadonlyArray<Any>
 ) {
   const { host } = node
-  const ownIds = definitions.map((each) => identify(each).id)
+  const ownIds = definitions.map((each) => identify(host, each).id)
   const hasDecided = Latch.makeUnsafe()
   const { leads } = yield* ReplicatedLog
   const mayMissNodes = yield* RunningNodes.makeMayMissNodes(host, false)
@@ -33,7 +33,7 @@ export const make = Effect.fnUntraced(function* (
     RunningNodes.ifNotOffered(call(ListDeclarations, undefined), [unrecordedId])
   )
   const isInTransition = (definition: Any) =>
-    !isAdmitted(host.current(), definition) ||
+    !isAdmitted(host, definition) ||
     releasesIn(host.current(), definition).some(
       ({ id, isPaused }) => isPaused || !ownIds.includes(id)
     )
@@ -54,10 +54,10 @@ export const make = Effect.fnUntraced(function* (
     let isDecided = true
     for (const definition of definitions.filter(isInTransition)) {
       // The others have taken this node for stopped.
-      if (!isAdmitted(state, definition)) yield* Release.record(host, definition, true)
+      if (!isAdmitted(host, definition, state)) yield* Release.record(host, definition, true)
       const releases = releasesIn(state, definition)
       const ids = releases.map(({ id }) => id)
-      const isLater = (id: string) => ids.indexOf(id) > ids.indexOf(identify(definition).id)
+      const isLater = (id: string) => ids.indexOf(id) > ids.indexOf(identify(host, definition).id)
       const absent = isSilent ? [] : ids.filter((id) => !running.has(id))
       const isEarly = isUnsure && wouldLose(node, state, definition, absent)
       isDecided &&= !isEarly
