@@ -127,22 +127,48 @@ for (const side of ["client", "database"] as const)
         [
           items.add(item("a")),
           items.updateAll({}, { set: { until } }),
-          items.operations.add(item("b")),
+          items.add(item("k"), { idempotencyKey: "k" }),
+          items.addAll([item("l")]),
+          Effect.flatMap(items.operations.add(item("b")), (each) =>
+            documents.execute({ _tag: "Batch", operations: [each] })
+          ),
           transaction((tx) => tx.collection(Items).add(item("c")))
         ],
         outcomeOf
       )
-      const others = Effect.forEach([items.count(), items.deleteAll({})], outcomeOf)
+      const others = Effect.forEach(
+        [
+          items.count(),
+          items.get("a"),
+          items.read(),
+          items.distinct("code"),
+          Stream.runHead(items.watch()),
+          transaction((tx) => tx.collection(Items).get("a")),
+          items.deleteAll({})
+        ],
+        outcomeOf
+      )
       yield* documents.execute({ _tag: "DeleteCollection", collection: "items" })
       assert.equal((yield* Effect.flip(items.add(item("a"))))._tag, "CollectionNotFound")
       yield* documents.execute({ _tag: "CreateCollection", collection: "items", indexes })
-      assert.deepEqual([...(yield* writes), ...(yield* others)], Array(6).fill("expiry"))
+      assert.deepEqual([...(yield* writes), ...(yield* others)], Array(13).fill("expiry"))
       yield* alter({ expires: "until" })
-      assert.deepEqual(yield* writes, Array(4).fill("unique"))
+      assert.deepEqual(yield* writes, Array(6).fill("unique"))
       assert.equal(yield* documents.count("items"), 0)
-      assert.deepEqual(yield* others, ["done", "done"])
+      assert.deepEqual(yield* others, Array(7).fill("done"))
       yield* items.create
-      assert.deepEqual(yield* writes, Array(4).fill("done"))
+      assert.deepEqual(yield* writes, Array(6).fill("done"))
+      yield* documents.execute({ _tag: "DeleteIndex", collection: "items", index: "code" })
+      const untyped = documents.execute({ _tag: "AddDocument", collection: "items", document: {} })
+      const together = Effect.forEach([items.add(item("m")), untyped], outcomeOf, {
+        concurrency: 2
+      })
+      assert.deepEqual(yield* together, ["unique", "done"])
+      const [, , repeated, ...rest] = yield* writes
+      assert.deepEqual(rest, Array(3).fill("unique"))
+      assert.equal(repeated, side === "client" ? "done" : "unique")
+      yield* alter({ indexes: [] })
+      assert.deepEqual(yield* others, Array(7).fill("expiry"))
     }).pipe(Effect.provide(Base))
   )
 

@@ -10,6 +10,7 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import type * as Fiber from "effect/Fiber"
 import * as Option from "effect/Option"
+import { CurrentRelied } from "../../database/collection/internal/uses.ts"
 import type { ReadError } from "../../database/protocol/DatabaseError.ts"
 import type { Documents, Found, ReadOptions } from "../../database/protocol/Documents.ts"
 import { millisOf } from "../../millisOf.ts"
@@ -31,7 +32,7 @@ interface Read extends Operation<ReadExit> {
   readonly id: string
 }
 
-/** Reads with the same collection, options, deadline and `seen`. */
+/** Reads with the same collection, options, deadline, `seen` and `CurrentRelied`. */
 interface Batch {
   readonly collection: string
   readonly options: ReadOptions
@@ -93,6 +94,7 @@ class ReadBatcher {
       openBatch.reads.length < batchMax &&
       openBatch.deadlineMs === deadlineMs &&
       openBatch.seen === seen &&
+      Context.get(openBatch.context, CurrentRelied) === fiber.getRef(CurrentRelied) &&
       openBatch.options.consistency === options.consistency &&
       openBatch.options.maxLag === options.maxLag &&
       openBatch.options.timeout === options.timeout

@@ -14,7 +14,7 @@ import { NodeTable } from "../../nodes/NodeTable.ts"
 import type { CallError } from "../CallError.ts"
 import { makePin } from "../Interceptor.ts"
 import type { DatabaseMembers, MakeOthers } from "./members.ts"
-import { makeOnUse } from "./missingIndexes.ts"
+import { makeOnUse, sendingRelied } from "./missingIndexes.ts"
 import * as RemoteDocuments from "./remoteDocuments.ts"
 import * as RemoteWatch from "./remoteWatch.ts"
 import * as RemoteWrites from "./remoteWrites.ts"
@@ -27,8 +27,11 @@ export const makeDatabase: MakeOthers<DatabaseMembers> = Effect.fnUntraced(funct
   const table = yield* NodeTable
   const isKnownAddress = (address: string) =>
     Effect.map(pool.addresses, (known: ReadonlySet<string>) => known.has(address))
-  const remoteDocuments = yield* RemoteDocuments.make(call, isKnownAddress)
-  const { execute, transaction } = yield* RemoteWrites.make(call, callDetailed)
+  const remoteDocuments = yield* RemoteDocuments.make(sendingRelied(call), isKnownAddress)
+  const { execute, transaction } = yield* RemoteWrites.make(
+    sendingRelied(call),
+    sendingRelied(callDetailed)
+  )
   const pin = yield* makePin
   const { read } = remoteDocuments
   const openChanges = RemoteWatch.openChanges(call, table)

@@ -27,7 +27,6 @@ import type { Address } from "../../transport/Address.ts"
 import type { CallError } from "../CallError.ts"
 import type { CallOptions } from "../Client.ts"
 import { Claimant } from "../Interceptor.ts"
-import { traceOf } from "./clientTelemetry.ts"
 import { type Call, type CallDetailed, snapshotNodeGoneErrors } from "./remoteDocuments.ts"
 import * as WriteBatcher from "./writeBatcher.ts"
 
@@ -103,7 +102,7 @@ const makeExecute = Effect.fnUntraced(function* (call: Call, callDetailed: CallD
           command,
           timeoutMs,
           onExit,
-          traceOf(fiber.context)
+          fiber.context
         )
         return Effect.suspend(() => {
           session.release(ticket, Exit.interrupt())

@@ -5,12 +5,14 @@
  * write by its sequence number in the session, so a whole batch is safe to retry.
  */
 import * as Cause from "effect/Cause"
+import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Struct from "effect/Struct"
 import type * as Fiber from "effect/Fiber"
 import * as Scheduler from "effect/Scheduler"
 import type { Written } from "@distri/store/command/Result"
+import { CurrentRelied } from "../../database/collection/internal/uses.ts"
 import type { WriteError } from "../../database/protocol/DatabaseError.ts"
 import { ExecuteAll } from "../../database/protocol/DocumentServices.ts"
 import type { ExecuteAllV2 } from "../../database/protocol/WriteServices.ts"
@@ -19,7 +21,7 @@ import { type CallError, CloudUnreachable, UnknownOutcome } from "../CallError.t
 import { type Claim, Claimant } from "../Interceptor.ts"
 import { countdown } from "../timeouts.ts"
 import { resolveUnknownOutcome } from "./call.ts"
-import { type OperationTrace, traceBatch, traceOf } from "./clientTelemetry.ts"
+import { traceBatch, traceOf } from "./clientTelemetry.ts"
 import type { DetailedReply, CallDetailed } from "./remoteDocuments.ts"
 import {
   BatchScheduler,
@@ -63,6 +65,7 @@ interface Write extends BatchedOperation<WriteExit> {
   readonly command: Uint8Array
   readonly timeoutMs: number
   readonly claim: Claim | undefined
+  readonly relied: string | undefined
 }
 
 /** When the scope closes, all unfinished writes fail. */
@@ -71,8 +74,9 @@ export const make = Effect.fnUntraced(function* (
   batchService: BatchService = ExecuteAll
 ) {
   const claimant = yield* Claimant
-  const call: SendBatch = (commands, timeout, claim) => {
-    const request = callDetailed(batchService, { commands }, { timeout })
+  const call: SendBatch = (commands, timeout, { claim, relied }) => {
+    const calling = callDetailed(batchService, { commands }, { timeout })
+    const request = relied ? Effect.provideService(calling, CurrentRelied, relied) : calling
     return claimant?.pinned(request, claim) ?? request
   }
   const dispatcher = (yield* Scheduler.Scheduler).makeDispatcher()
@@ -87,7 +91,7 @@ export const make = Effect.fnUntraced(function* (
   const write = (idempotencyKey: string, command: Uint8Array, timeoutMs: number, claim?: Claim) =>
     Effect.withFiber(({ context }) =>
       Effect.callback<Written, Failure>((resume) =>
-        enqueue(idempotencyKey, command, timeoutMs, resume, traceOf(context), claim)
+        enqueue(idempotencyKey, command, timeoutMs, resume, context, claim)
       )
     )
   const writeWithClaim: typeof write = Effect.fnUntraced(function* (key, command, timeoutMs) {
@@ -101,7 +105,7 @@ export const make = Effect.fnUntraced(function* (
 type SendBatch = (
   commands: ReadonlyArray<Uint8Array>,
   timeoutMs: number,
-  claim: Claim | undefined
+  first: Write
 ) => Effect.Effect<DetailedReply<BatchService>, Failure>
 type Fork = <A, E>(request: Effect.Effect<A, E>) => Fiber.Fiber<A, E>
 
@@ -129,7 +133,7 @@ class WriteQueue {
     command: Uint8Array,
     timeoutMs: number,
     onResult: (exit: WriteExit) => void,
-    trace?: OperationTrace,
+    context: Context.Context<never>,
     claim?: Claim
   ): Effect.Effect<void> {
     if (this.#isClosed) {
@@ -140,8 +144,9 @@ class WriteQueue {
       idempotencyKey,
       command,
       timeoutMs,
-      trace,
+      trace: traceOf(context),
       claim,
+      relied: Context.get(context, CurrentRelied),
       onResult,
       cancelRequest: undefined
     }
@@ -161,13 +166,17 @@ class WriteQueue {
   #flush(): void {
     const writes = this.#pending.filter(isAwaited)
     this.#pending = []
-    for (const batch of toBatches(writes, this.#batchMax)) this.#send(batch)
+    // A node refuses all writes of a request for what one of them relies on.
+    for (const relied of new Set(writes.map((each) => each.relied))) {
+      const group = writes.filter((each) => each.relied === relied)
+      for (const batch of toBatches(group, this.#batchMax)) this.#send(batch)
+    }
   }
 
   #send(writes: ReadonlyArray<Write>): void {
     const commands = writes.map(({ command }) => command)
     const timeout = writes.reduce((least, { timeoutMs }) => Math.min(least, timeoutMs), Infinity)
-    const request = this.#fork(traceBatch(this.#call(commands, timeout, writes[0]!.claim), writes))
+    const request = this.#fork(traceBatch(this.#call(commands, timeout, writes[0]!), writes))
     this.#scheduler.track(request, writes, (exit) => {
       for (const [index, write] of writes.entries())
         write.onResult?.(resultOfWrite(exit, index, write))

@@ -297,11 +297,11 @@ const startParts = Effect.fnUntraced(function* (options: Options) {
   const { documents: external } = yield* ReplicatedLog
   const limits = limitsOf(options, external !== undefined, (yield* CloudCapacity)?.current)
   replica.subscribe(limits.heap.observe)
-  const writes = yield* Writes.make(replica, reads, limits, options.maxScanned)
+  const missingIndexes = MissingIndexes.make(replica, reads, yield* CurrentReferences)
+  const writes = yield* Writes.make(replica, reads, limits, missingIndexes, options.maxScanned)
   const watches = yield* Watch.make({ ...reads, changes, replica, home, external })
   yield* Effect.forkScoped(logSnapshots.makeRoomWhenFull(replica.state))
   yield* Effect.forkScoped(logSnapshots.writeWhenRequested(replica.state))
-  const missingIndexes = MissingIndexes.make(replica, reads, yield* CurrentReferences)
   const sweepSnapshots = Effect.map(Clock.currentTimeMillis, transactionSnapshots.sweep)
   const { check, fullness } = yield* makeMonitor(replica.current, limits, external !== undefined)
   const eachSecond = Effect.all([reads.sweep, sweepSnapshots, check, missingIndexes.check])

@@ -2,8 +2,9 @@
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
+import type * as Rpc from "effect/rpc/Rpc"
 import * as RpcGroup from "effect/rpc/RpcGroup"
-import { CollectionNotFound } from "@distri/store/command/Refusal"
+import { CollectionNotFound, InvalidCommand, InvalidQuery } from "@distri/store/command/Refusal"
 import type { UserOperation } from "@distri/store/command/Command"
 import type { Found } from "@distri/store/command/Result"
 import type { Database } from "./Database.ts"
@@ -38,6 +39,7 @@ import * as JsonApi from "../protocol/internal/jsonApi.ts"
 import { redirectUnavailable, serveRead } from "./internal/redirect.ts"
 import { CurrentRequest } from "../../rpc/RequestContext.ts"
 import { refuse } from "../protocol/internal/refusals.ts"
+import { reliedHeader } from "../protocol/MissingIndexes.ts"
 import { aliasesOf, numberedNames } from "../protocol/numberedServices.ts"
 import { Aggregate, Distinct, Explain, Find, LiveQuery } from "../protocol/QueryServices.ts"
 import { Watch } from "../protocol/WatchService.ts"
@@ -137,6 +139,20 @@ export class DatabaseServices extends RpcGroup.make(
         Watch: (request) =>
           Effect.tapErrorTag(pollWatch(request), "Unavailable", redirectUnavailable)
       })
+      for (const { _tag } of [
+        GetDocument,
+        GetDocuments,
+        CountDocuments,
+        Find,
+        Aggregate,
+        Distinct,
+        Preview
+      ]) {
+        const Refusal = _tag === Preview._tag ? InvalidCommand : InvalidQuery
+        Object.assign(handlers, {
+          [_tag]: checkingRelied(database, handlers[_tag] as never, Refusal)
+        })
+      }
       for (const [alias, name] of numberedNames)
         Object.assign(handlers, { [alias]: handlers[name as keyof typeof handlers] })
       return handlers
@@ -154,6 +170,29 @@ export const maySeeCollections = (
   mayCall: (service: string, caller: Principal) => boolean,
   caller: Principal
 ): boolean => caller.identity._tag === "Node" || mayCall(ReadCollection._tag, caller)
+
+type ReadHandler = (
+  payload: unknown,
+  options: { readonly client: Rpc.ServerClient }
+) => Effect.Effect<unknown, unknown>
+
+/** Refuses a read that relies on a missing expiry (DB88). After the read, this replica is as current as its result. */
+const checkingRelied =
+  (
+    { missingIndexes }: Database["Service"],
+    handler: ReadHandler,
+    Refusal: typeof InvalidCommand | typeof InvalidQuery
+  ): ReadHandler =>
+  (payload, options) => {
+    const request = Context.getOrUndefined(options.client.annotations, CurrentRequest)
+    const [relied, reading] = [request?.headers?.[reliedHeader], handler(payload, options)]
+    if (relied === undefined) return reading
+    return Effect.flatMapEager(reading, (reply) =>
+      Effect.flatMapEager(missingIndexes?.findRefusal(relied) ?? Effect.undefined, (issue) =>
+        issue ? Effect.fail(new Refusal({ path: "", issue })) : Effect.succeed(reply)
+      )
+    )
+  }
 
 const toGetDocumentReply = (found: Option.Option<typeof Found.Type>) =>
   Option.isSome(found) ? { found: found.value } : {}

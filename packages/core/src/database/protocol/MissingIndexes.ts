@@ -14,6 +14,16 @@ export const Declared = Schema.Struct({
 /** @category models */
 export type Declared = typeof Declared.Type
 
+/**
+ * The header in which a request of the database says what it relies on (DB88). Release 0.6.0 ignores it.
+ *
+ * @category protocols
+ */
+export const reliedHeader = "distri-relied"
+
+/** The value of `reliedHeader`, as JSON. `mayAdd`: the request adds or updates documents. @category schemas */
+export const Relied = Schema.Array(Schema.Struct({ ...Declared.fields, mayAdd: Schema.Boolean }))
+
 /** @category schemas */
 export const MissingIndex = Schema.Struct({
   collection: Schema.String,

@@ -23,6 +23,7 @@ export {
   upgradeFailed
 } from "../../database/collection/internal/documentCodec.ts"
 export { findTextOrder } from "../../database/collection/internal/textOrder.ts"
+export { relying, usesIn } from "../../database/collection/internal/uses.ts"
 export { Restriction }
 export type { Steps } from "../internal/definition.ts"
 export {

@@ -6,7 +6,12 @@ import type { CallOptions, Client } from "@distri/core/client/Client"
 import type * as Collection from "@distri/core/database/collection/Collection"
 import { callAnyRelease } from "@distri/core/database/protocol/numberedServices"
 import { Preview } from "@distri/core/database/protocol/WriteServices"
-import { requestHashOf, withRequestHash } from "@distri/core/functions/node/Inspection"
+import {
+  relying,
+  requestHashOf,
+  usesIn,
+  withRequestHash
+} from "@distri/core/functions/node/Inspection"
 import {
   type Batch,
   type Operation,
@@ -90,7 +95,10 @@ export const make = (client: Client["Service"], { auth, collections }: Settings)
         (operation._tag === "Batch" && operation.reads !== undefined) ||
         (requestHash !== undefined && "previewed" in operation)
       const written = yield* dependsOnReads
-        ? commit(keepHiddenFields(operation as typeof Batch.Type | Update), options)
+        ? relying(
+            usesIn(rebuilt),
+            commit(keepHiddenFields(operation as typeof Batch.Type | Update), options)
+          )
         : client.documents.execute(withRequestHash(keepHiddenFields(rebuilt), requestHash), options)
       return yield* VisibleReplies.ofWrite(written, rebuilt, rulesOf)
     },

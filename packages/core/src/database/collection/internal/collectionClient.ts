@@ -79,7 +79,7 @@ export const make = <S extends DocumentSchema, E>(
   const client = refusingTextOrder<Client>(definition, {
     ...TypedQueries.make<S, E>(documents, collection, codec, reportUndecodable),
     ...writes,
-    operations: usingInBatches(operations, given, definition),
+    operations: usingInBatches(operations, definition),
     ...makeDefinitionChanges(given, definition),
     // Neither a reference to a missing document nor a missing index must keep a document from being migrated.
     migrate: migrate(given, definition),

@@ -5,8 +5,12 @@
  * `create` is about to add, while a build runs, and about a replica that is merely behind.
  */
 import * as Clock from "effect/Clock"
+import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
+import * as Schema from "effect/Schema"
 import type { State } from "@distri/store/state/State"
+import type { Unavailable } from "../../../log/ReplicatedLog.ts"
 import type { Any } from "../../collection/Collection.ts"
 import { uniqueOnSupplied } from "../../collection/internal/upgrades/supplied.ts"
 import type { OnUse } from "../../collection/internal/uses.ts"
@@ -18,6 +22,7 @@ import {
   type MissingIndex,
   missingIn,
   refusalIn,
+  Relied,
   restrictionsOf
 } from "../../protocol/MissingIndexes.ts"
 import { prefix } from "../pure/Declarations.ts"
@@ -33,6 +38,14 @@ export interface MissingIndexes {
   readonly onUse: (definition: Declared) => undefined
   /** Returns what refuses a client's uses. Notes an incomplete definition for ten minutes, until the next report. */
   readonly report: (declared: Declared) => Effect.Effect<ReadonlyArray<MissingIndex>>
+  /**
+   * Gives the reason to refuse a request with this `reliedHeader`, or returns undefined if there can be none. With
+   * `timeout`, it knows every change that has been acknowledged.
+   */
+  readonly findRefusal: (
+    relied: string,
+    timeout?: Duration.Input
+  ) => Effect.Effect<string | undefined, Unavailable> | undefined
   /** What this node's replica lacks at this moment. */
   readonly now: () => ReadonlyArray<MissingIndex>
   /** Of those, the ones that have lasted, and that the log has named. */
@@ -131,11 +144,44 @@ const findMissing = (state: State, bounded: Iterable<Any>, definitions: Iterable
   return found
 }
 
+const decodeRelied = Schema.decodeUnknownOption(Schema.fromJsonString(Relied))
+
+const makeFindRefusal = (
+  { current }: Replica,
+  { stateFor }: Reads,
+  references: References
+): MissingIndexes["findRefusal"] => {
+  const decoded = new Map<string, typeof Relied.Type>()
+  return (relied, timeout) => {
+    if (!decoded.has(relied)) {
+      if (decoded.size === definitionsMax) decoded.clear()
+      const all = Option.getOrElse(decodeRelied(relied), () => [])
+      decoded.set(
+        relied,
+        all.filter((each) => !isListed(references, each))
+      )
+    }
+    const unlisted = decoded.get(relied)!
+    const refusalAt = (state: State) =>
+      unlisted.map((it) => refusalIn(lackingIn(state, references, it), it.mayAdd)).find(Boolean)
+    if (unlisted.length === 0) return undefined
+    if (timeout !== undefined) return Effect.map(stateFor({ timeout }), refusalAt)
+    return refusalAt(current()) === undefined
+      ? undefined
+      : Effect.map(latestOr(current, stateFor), refusalAt)
+  }
+}
+
+/** This replica may just be behind. Without a leader, it decides alone. */
+const latestOr = (current: Replica["current"], stateFor: Reads["stateFor"]) =>
+  Effect.orElseSucceed(stateFor({ timeout: "1 second" }), current)
+
 const reportLifetimeMs = 600_000
 const definitionsMax = 1000
 
 /** `check` must run each second. */
-export const make = ({ current }: Replica, { stateFor }: Reads, references: References) => {
+export const make = (replica: Replica, reads: Reads, references: References) => {
+  const [{ current }, { stateFor }] = [replica, reads]
   const seen = new WeakSet<Declared>()
   /** By their JSON, because a program may make equal definitions over and over. */
   const definitions = new Map<string, Noted>()
@@ -175,13 +221,10 @@ export const make = ({ current }: Replica, { stateFor }: Reads, references: Refe
     }
   })
 
-  /** This replica may just be behind. Without a leader, it decides alone. */
   const confirm = (definition: Declared) =>
-    Effect.map(Effect.orElseSucceed(stateFor({ timeout: "1 second" }), current), (state) =>
-      lackingIn(state, references, definition)
-    )
+    Effect.map(latestOr(current, stateFor), (state) => lackingIn(state, references, definition))
 
-  const onDirectUse: OnUse = (definition, mayAdd) => {
+  const onDirectUse: OnUse = ({ definition, mayAdd }) => {
     missingIndexes.onUse(definition)
     return lackingIn(current(), references, definition).some((it) => mayAdd || it.refuses === "all")
       ? Effect.map(confirm(definition), (lacking) => refusalIn(lacking, mayAdd))
@@ -203,6 +246,7 @@ export const make = ({ current }: Replica, { stateFor }: Reads, references: Refe
         add(declared, (yield* Clock.currentTimeMillis) + reportLifetimeMs)
       return lacking
     }),
+    findRefusal: makeFindRefusal(replica, reads, references),
     now,
     confirmed: () => now().filter(({ command }) => logged.has(command))
   }

@@ -30,6 +30,7 @@ import type { Slot } from "./cascadeGate.ts"
 import * as Checks from "./checks.ts"
 import * as GeneratedKeys from "./generatedKeys.ts"
 import type { Limits } from "./limits.ts"
+import type { MissingIndexes } from "./missingIndexes.ts"
 import { refuseOwners } from "./ownerSwaps.ts"
 import type { Reads } from "./reads.ts"
 import * as Pacer from "../../caller/internal/pacer.ts"
@@ -39,6 +40,7 @@ import { refuse, reject } from "../../protocol/internal/refusals.ts"
 import { declaredKeyPrefix, swapKeyPrefix } from "../../protocol/internal/swapKey.ts"
 import { storedDefinition } from "../../collection/internal/createCollection.ts"
 import { CurrentReferences } from "./references.ts"
+import * as Relied from "./reliedWrites.ts"
 import type { Replica } from "./replica.ts"
 import type { Caller } from "./retryPolicy.ts"
 import { systemWriteError } from "./systemCollections.ts"
@@ -70,6 +72,7 @@ export const make = Effect.fnUntraced(function* (
   replica: Replica,
   { read }: Reads,
   limits: Limits,
+  missingIndexes: MissingIndexes,
   maxScanned?: number
 ): Effect.fn.Return<Writes, never, ReplicatedLog | SecureRandom.SecureRandom | Scope.Scope> {
   const random = yield* SecureRandom.SecureRandom
@@ -78,6 +81,7 @@ export const make = Effect.fnUntraced(function* (
   const pacer = yield* Pacer.make
   const { propose, ...ofChecks } = yield* Checks.make(replica, limits, pacer, maxScanned)
   const proposeSingle = Propose.single(propose, replica, pacer)
+  const { proposeFor, singleFor } = yield* Relied.make(propose, replica, pacer, missingIndexes)
 
   /** Opens the session `id`, or one with a random id. A retry with the same id opens no second session. */
   const openSession = Effect.fnUntraced(function* (
@@ -95,7 +99,7 @@ export const make = Effect.fnUntraced(function* (
   })
 
   const noteGeneratedKey = yield* GeneratedKeys.make(replica, limits, proposeSingle)
-  const write = makeWrite(random, proposeSingle, pacer, noteGeneratedKey)
+  const write = makeWrite(random, singleFor, pacer, noteGeneratedKey)
 
   const withTicket = WriteSession.make((timeout) => openSession(undefined, timeout, "local"))
   // A write without a key takes a ticket of this node's own session, or a random key if none is available.
@@ -135,7 +139,7 @@ export const make = Effect.fnUntraced(function* (
   return {
     execute: executeFor("local"),
     executeForRemoteCaller: executeFor("remote"),
-    executeAll: makeExecuteAll(replica, propose, pacer),
+    executeAll: makeExecuteAll(replica, proposeFor, pacer),
     ...ofChecks,
     noteGeneratedKey,
     openSession: (id?: string, timeout: Duration.Input = "10 seconds") =>
@@ -147,13 +151,14 @@ type Parsed = Result.Result<Propose.Proposal, WriteError>
 
 /** Validates commands that the client encoded, and proposes the valid ones together. */
 const makeExecuteAll =
-  (replica: Replica, propose: Propose.Propose, pacer: Pacer.Pacer) =>
+  (replica: Replica, proposeFor: (request: Request) => Propose.Propose, pacer: Pacer.Pacer) =>
   (
     commands: ReadonlyArray<Uint8Array>,
     timeout: Duration.Input
   ): Effect.Effect<ReadonlyArray<Result.Result<Written, WriteError>>, WriteError> =>
     Effect.withFiber(({ context }) => {
-      const owner = remoteOwnerOf(Context.get(context, CurrentRequest))
+      const request = Context.get(context, CurrentRequest)
+      const [owner, propose] = [remoteOwnerOf(request), proposeFor(request)]
       const parsed: Array<Parsed> = []
       const collect = (command: Parsed) => parsed.push(command)
       // `reduce` serves as a loop that can pause. Its result is unused.
@@ -174,7 +179,7 @@ const makeExecuteAll =
 /** Validates and proposes one write, identified by an idempotency key or a ticket. */
 const makeWrite = (
   random: SecureRandom.SecureRandom["Service"],
-  proposeSingle: Propose.Single,
+  singleFor: (request: Request | undefined) => Propose.Single,
   pacer: Pacer.Pacer,
   noteGeneratedKey: Writes["noteGeneratedKey"]
 ) =>
@@ -200,12 +205,13 @@ const makeWrite = (
     const sender = yield* Effect.fromResult(senderOrError)
     const invalidSender = Validate.checkSender(sender)
     if (invalidSender !== undefined) return yield* refuse(invalidSender)
+    const request = caller === "remote" ? yield* CurrentRequest : undefined
     // A handler's own key is a chosen one, whatever the key of its request is.
-    isKeyGenerated ??= caller === "remote" && (yield* CurrentRequest).isKeyGenerated
+    isKeyGenerated ??= request?.isKeyGenerated
     if (isKeyGenerated && sender._tag === "Key") noteGeneratedKey(keyName(sender))
     const id = typeof keyOrTicket === "string" ? keyOrTicket : WriteSession.keyOf(keyOrTicket)
     const remoteOwner = caller === "remote" ? owner : undefined
-    return yield* proposeSingle(operationWithIds, sender, id, timeout, caller, remoteOwner)
+    return yield* singleFor(request)(operationWithIds, sender, id, timeout, caller, remoteOwner)
   })
 
 const senderOf = (

@@ -36,7 +36,15 @@ import { requireTargets } from "../../../collection/internal/checkedReferences.t
 import * as DocumentCodec from "../../../collection/internal/documentCodec.ts"
 import { findIssue } from "../../../collection/internal/outdatedReads.ts"
 import { suppliedBy } from "../../../collection/internal/upgrades/supplied.ts"
-import { CurrentHome, type Home } from "../../../collection/internal/uses.ts"
+import {
+  checking,
+  CurrentHome,
+  type Home,
+  relying,
+  type Use,
+  usesIn,
+  withUse
+} from "../../../collection/internal/uses.ts"
 import { refusingTextOrder } from "../../../collection/internal/textOrder.ts"
 import { guardRead, guardWrite, Isolation, type Kind } from "../isolation.ts"
 import { pickDefined } from "../../../protocol/internal/pickDefined.ts"
@@ -87,7 +95,8 @@ export const make = Effect.fnUntraced(function* <E>(backend: Backend<E>) {
     body: (tx: Transaction) => unknown,
     preview: Attempts.Preview<E>
   ) {
-    const { aborted, end, toBatch, tx } = begin(random, preview, yield* CurrentHome)
+    const home = yield* CurrentHome
+    const { aborted, end, toBatch, tx, uses } = begin(random, preview, home)
     const isolation: { kind: Kind | undefined } = { kind: "transaction" }
     const value = yield* Effect.ensuring(
       Effect.provideService(
@@ -111,7 +120,12 @@ export const make = Effect.fnUntraced(function* <E>(backend: Backend<E>) {
       batch = { ...batch, previewed: outcome.hash }
     }
     return (timeout: Duration.Duration) =>
-      Effect.as(unwrapBatchError(guardWrite(() => backend.execute(batch, { timeout }))), value)
+      Effect.as(
+        unwrapBatchError(
+          guardWrite(() => checking(home, uses, backend.execute(batch, { timeout })))
+        ),
+        value
+      )
   })
 
   const execute: Documents<E>["execute"] = (operation, options) =>
@@ -167,6 +181,7 @@ const checkRead = (query: Read) =>
 const begin = <E>(random: Random, preview: Attempts.Preview<E>, home: Home | undefined) => {
   const operations: Array<TransactionWrite> = []
   const reads: Array<Read & { readonly position: number; readonly hash: number }> = []
+  const uses: Array<Use> = []
   let hasEnded = false
   const ensureOpen = Effect.suspend(() =>
     hasEnded
@@ -212,6 +227,7 @@ const begin = <E>(random: Random, preview: Attempts.Preview<E>, home: Home | und
       const refused = isSingleDocument ? Validate.check(write) : notByIdRefusal
       if (refused !== undefined) return yield* refuse(refused)
       const id = write._tag === "AddDocument" ? String(Validate.documentOf(write)["_id"]) : write.id
+      uses.push(...usesIn(operation))
       yield* append(id, write)
       return id
     }, orAbort)
@@ -220,7 +236,7 @@ const begin = <E>(random: Random, preview: Attempts.Preview<E>, home: Home | und
     hasEnded = true
   }
   const toBatch = (): typeof Batch.Type => ({ _tag: "Batch", operations, reads })
-  return { tx, end, toBatch, aborted: Deferred.await(failure) }
+  return { tx, end, uses, toBatch, aborted: Deferred.await(failure) }
 }
 
 /** Adds a write to `operations`, with the upgrade and the defaults that it needs. */
@@ -282,14 +298,14 @@ const typedCollection = (
     Effect.flatMap(orAbort(finding as Effect.Effect<string | undefined, WriteError>), (issue) =>
       issue ? orAbort(new InvalidCommand({ path: "", issue })) : Effect.void
     )
-  const used = <A, E>(mayAdd: boolean, step: Effect.Effect<A, E>) => {
-    const finding = home?.onUse(definition, mayAdd)
-    return finding ? Effect.andThen(refuseIf(finding), step) : step
+  const used = <A, E>(step: Effect.Effect<A, E>) => {
+    const use = { definition, mayAdd: false }
+    const [finding, relied] = [home?.onUse(use), relying([use], step)]
+    return finding ? Effect.andThen(refuseIf(finding), relied) : relied
   }
   const findAll = (filter: Fields, limit: number) => findStored({ collection, filter, limit })
   const checked = <A, E>(query: object, read: Effect.Effect<A, E>) =>
     used(
-      false,
       suppliedBy(definition)
         ? Effect.andThen(refuseIf(findIssue(definition, query, findAll, home)), read)
         : read
@@ -298,14 +314,14 @@ const typedCollection = (
   const execute: Transaction["execute"] = (operation) => {
     const notFound = checkTarget(operation)
     if (notFound) return orAbort(Effect.fail(notFound))
-    const write = definition.declaredReferences
-      ? Effect.andThen(orAbort(requireTargets(definition, operation, exists)), unchecked(operation))
-      : unchecked(operation)
-    return used(operation._tag !== "DeleteDocument", write)
+    const write = unchecked(withUse(operation, definition))
+    return definition.declaredReferences
+      ? Effect.andThen(orAbort(requireTargets(definition, operation, exists)), write)
+      : write
   }
   return {
     get: (id) =>
-      Effect.map(used(false, find({ filter: { _id: String(id) } })), ([document]) =>
+      Effect.map(used(find({ filter: { _id: String(id) } })), ([document]) =>
         Option.fromUndefinedOr(document)
       ),
     find: withoutOptions((query: object = {}) => checked(query, find(query))),
