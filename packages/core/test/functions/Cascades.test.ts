@@ -231,6 +231,37 @@ for (const [name, reuse] of reuses)
       }
     )
 
+/** A direct write of the parent's whole life, up to the moment between its delete and its cascade. */
+const comesAndGoes = Effect.fnUntraced(function* (cloud: Cloud) {
+  const gone = { collection: "tickets", key: "_id", values: ["ta"] }
+  yield* run(cloud, inOrder(tickets.add(ticket), addChild))
+  yield* run(cloud, db(Notices).add({ ...gone, kind: "delete", lifetimeMs: 2000 }))
+  const remove = { _tag: "DeleteDocument", collection: "tickets", id: "ta" } as const
+  const node = yield* Layer.build(
+    CloudNode.layer(Services, { listen: address(7402), seeds: [address(7401)], collections })
+  )
+  const host = yield* Effect.provide(Host.make("direct"), node)
+  host.installCascadeGate!({
+    appliesTo: () => false,
+    run: undefined as never,
+    expiring: (it) => it
+  })
+  yield* (yield* Effect.provide(RawDatabase, node)).documents.execute(remove)
+})
+
+for (const earlier of [0, 100])
+  test(`[RF9] nor does a mutation's add that a parent's whole life overtakes, after ${earlier} others`, function* (cloud) {
+    yield* fill(cloud)
+    yield* run(cloud, tickets.delete("ta"))
+    const overtake = yield* once(comesAndGoes(cloud) as never)
+    const others = Array.from({ length: earlier }, (_, at) =>
+      tickets.add({ _id: `t${at}`, org: "b" })
+    )
+    const outcome = yield* run(cloud, inOrder(...others, tickets.add(ticket), overtake))
+    assert.include(outcome, "still being deleted")
+    yield* becomes(cloud, "comments", "cb")
+  })
+
 test("[RF9] nor does a parent whose children came first", function* (cloud) {
   yield* fill(cloud)
   yield* run(cloud, tickets.delete("ta"))

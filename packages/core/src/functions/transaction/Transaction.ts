@@ -50,6 +50,7 @@ import * as Limits from "../internal/limits.ts"
 import type { Meter } from "../internal/meter.ts"
 import type { Run } from "../run/ownRun.ts"
 import { makeDbRead, makeRules } from "../run/reads.ts"
+import { Notices } from "../references/notices.ts"
 import { Cascades } from "../references/storage.ts"
 import type { Source } from "../stored/scan.ts"
 import * as Access from "./access.ts"
@@ -241,6 +242,7 @@ export class Transaction {
   *#applyAndCheck(write: Write): Effect.fn.Return<Returned, DbError> {
     const { definition, permit } = write
     if (References.needsMarker(this, definition)) yield* this.open(Cascades) ?? Effect.void
+    if (References.needsNotices(this)) yield* this.open(Notices) ?? Effect.void
     if (definition.requiredMember) yield* RequiredMembers.readTarget(this, write)
     // A write by id reads nothing, but its triggers depend on the document.
     if (this.host.triggers.of(definition.collection) && "id" in write.operation) {

@@ -1,6 +1,7 @@
 /** Enforces references (foreign keys) in a transaction: checks each write, and cascades its deletes (RF2 to RF4). */
 import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"
+import { getCollection } from "@distri/store/apply/Draft"
 import { pageMax } from "@distri/store/command/Limits"
 import type { Any } from "../../database/collection/Collection.ts"
 import { foreignLinks } from "../../database/node/internal/referenceRecords.ts"
@@ -9,6 +10,7 @@ import * as Limits from "../internal/limits.ts"
 import * as Cascade from "../references/cascade.ts"
 import * as Checks from "../references/checks.ts"
 import { linksTo, referring } from "../references/edges.ts"
+import { Notices } from "../references/notices.ts"
 import { orphansAt } from "../references/orphans.ts"
 import { addedIn } from "../references/reuse.ts"
 import { keptIn } from "../references/storage.ts"
@@ -22,11 +24,12 @@ export class Usage {
   readonly ids = new Set<string>()
   readonly cascades: Cascade.Used = { documents: 0, searches: 0 }
   readonly walks = new Walks.Used()
-  upserts = 0
+  chosenIds = 0
+  hasReadNotices = false
 }
 
-/** Each upsert costs a search. Further upserts detect only a cascade that has begun. */
-const upsertsMax = 100
+/** Each write under a chosen id costs a search. After this many, a transaction depends on all deletes instead. */
+const chosenIdsMax = 100
 /** Each orphan that holds a key costs a retry of the whole write. */
 const holdersMax = 4
 
@@ -36,6 +39,10 @@ export type Walk = ReadonlyArray<Checks.Walked> | void
 /** A commit can detect that a cascade has begun only if the collection of its marker existed (RF11). */
 export const needsMarker = (tx: Transaction, { collection }: Any): boolean =>
   tx.host.references.mayRefuseCascade(collection) && !keptIn(tx.draft.state)
+
+/** Likewise for the notices of direct deletes (RF9). */
+export const needsNotices = ({ references }: Transaction): boolean =>
+  references !== undefined && references.chosenIds >= chosenIdsMax && !references.hasReadNotices
 
 export const mayBreak = (tx: Transaction, applied: Applied): boolean =>
   (hasReferences(tx, applied.definition) || foreignTo(tx, applied.definition).length > 0) &&
@@ -60,30 +67,19 @@ const checkBothWays = Effect.fnUntraced(function* (
   applied: Applied,
   steps: Checks.Steps
 ) {
-  yield* foreignTo(tx, applied.definition).length > 0
-    ? checkForeignReuse(tx, applied, steps)
-    : Checks.checkReuse(applied, steps)
-  yield* dependOnUpserted(tx, applied)
+  yield* Checks.checkReuse(applied, steps, uncascadedIn(tx, applied.definition))
+  yield* dependOnChosenIds(tx, applied)
   yield* Checks.checkTargets(applied, steps)
   return yield* Checks.checkRefusals(applied, steps)
 })
 
-/** Along a reference that this node lacks, its own deletes do not cascade, and its commit knows of no marker (RF9). */
-const checkForeignReuse = Effect.fnUntraced(function* (
-  tx: Transaction,
-  applied: Applied,
-  steps: Checks.Steps
-) {
-  const [{ definition }, ids] = [applied, addedIn(applied.changes)]
-  if (ids.length === 0) return
-  const deleted = [...tx.host.uncommittedChanges(), ...tx.draft.changes].flatMap((each) =>
-    each.collection === definition.collection && each.kind === "deleted" ? each.id : []
-  )
-  yield* Checks.checkReuse(applied, steps, deleted)
-  if (usageOf(tx).upserts++ >= upsertsMax) return
-  for (const link of foreignTo(tx, definition))
-    yield* tx.read({ ...referring(link, ids), count: true }, Limits.matches)
-})
+/** Along a reference that this node lacks, its own deletes do not cascade (RF9). */
+const uncascadedIn = (tx: Transaction, definition: Any) =>
+  foreignTo(tx, definition).length === 0
+    ? []
+    : [...tx.host.uncommittedChanges(), ...tx.draft.changes].flatMap((each) =>
+        each.collection === definition.collection && each.kind === "deleted" ? each.id : []
+      )
 
 export const mayCascade = (tx: Transaction, { changes, definition }: Applied): boolean =>
   changes.some(({ after }) => after === undefined) && hasReferences(tx, definition)
@@ -147,14 +143,33 @@ const foreignTo = ({ draft, host }: Transaction, { collection }: Any) =>
 
 const usageOf = (tx: Transaction) => (tx.references ??= new Usage())
 
-/** The document of an upsert may be deleted before the commit, which would then reuse its id unchecked (RF9). */
-const dependOnUpserted = (tx: Transaction, { changes, definition, operation }: Applied) => {
-  if (operation._tag !== "UpdateDocument" || operation.upsert !== true) return Effect.void
-  if (changes.some(({ kind }) => kind === "added")) return Effect.void
-  if (linksTo(tx.source(), definition.collection).length === 0) return Effect.void
-  return usageOf(tx).upserts++ < upsertsMax
-    ? dependOnIds(tx, definition, [operation.id])
-    : tx.reader.followCascades()
+/** Before the commit, another write may delete a document whose id this one has chosen, or add and delete it (RF9). */
+const dependOnChosenIds = (tx: Transaction, { changes, definition, operation }: Applied) => {
+  const added = addedIn(changes).filter((id) => id !== Object(operation).newId)
+  const isUpsert = operation._tag === "UpdateDocument" && operation.upsert === true
+  const links = isUpsert || added.length > 0 ? linksTo(tx.source(), definition.collection) : []
+  if (links.length === 0) return Effect.void
+  if (usageOf(tx).chosenIds++ >= chosenIdsMax) return dependOnAllDeletes(tx)
+  if (isUpsert && added.length === 0) return dependOnIds(tx, definition, [operation.id])
+  return Effect.forEach(links, (link) =>
+    Effect.flatMapEager(
+      tx.read({ ...referring(link, added), limit: 1 }, Limits.matches),
+      // Children that came before their parent do not show whether it has come and gone.
+      ({ matches }) => (matches.length > 0 ? dependOnAllDeletes(tx) : Effect.void)
+    )
+  )
+}
+
+/** Makes the commit fail if any cascade has been announced or has begun. */
+const dependOnAllDeletes = (tx: Transaction) => {
+  const [usage, { collection }] = [usageOf(tx), Notices]
+  if (usage.hasReadNotices || !getCollection(tx.draft, collection))
+    return tx.reader.followCascades()
+  usage.hasReadNotices = true
+  return Effect.andThen(
+    tx.reader.followCascades(),
+    tx.read({ collection, filter: {} }, Limits.matches)
+  )
 }
 
 /** Records only a count, so that updates of these documents do not conflict. */
