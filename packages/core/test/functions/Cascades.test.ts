@@ -237,16 +237,32 @@ const comesAndGoes = Effect.fnUntraced(function* (cloud: Cloud) {
   yield* run(cloud, inOrder(tickets.add(ticket), addChild))
   yield* run(cloud, db(Notices).add({ ...gone, kind: "delete", lifetimeMs: 2000 }))
   const remove = { _tag: "DeleteDocument", collection: "tickets", id: "ta" } as const
-  const node = yield* Layer.build(
-    CloudNode.layer(Services, { listen: address(7402), seeds: [address(7401)], collections })
-  )
+  yield* (yield* unguarded).execute(remove)
+})
+
+/** The documents of a node that neither checks nor cascades a direct write. */
+const unguarded = Effect.gen(function* () {
+  const options = { listen: address(7402), seeds: [address(7401)], collections }
+  const node = yield* Layer.build(CloudNode.layer(Services, options))
   const host = yield* Effect.provide(Host.make("direct"), node)
   host.installCascadeGate!({
     appliesTo: () => false,
     run: undefined as never,
     expiring: (it) => it
   })
-  yield* (yield* Effect.provide(RawDatabase, node)).documents.execute(remove)
+  return (yield* Effect.provide(RawDatabase, node)).documents
+})
+
+test("[RF9] the retry of a guarded add returns its id, also without the reference", function* (cloud) {
+  yield* fill(cloud)
+  const add = {
+    _tag: "AddDocument",
+    collection: "tickets",
+    document: { _id: "tc", org: "a" }
+  } as const
+  const first = yield* cloud.client.documents.execute(add, { idempotencyKey: "key" })
+  const retry = yield* (yield* unguarded).execute(add, { idempotencyKey: "key" })
+  assert.deepEqual([retry.id, retry.version], ["tc", first.version])
 })
 
 for (const earlier of [0, 100])

@@ -185,12 +185,18 @@ const resultsOf = (
     if (Result.isFailure(each)) return Result.fail(each.failure)
     const { mayBeDuplicate, indexOrResult } = each.success
     const { command, id } = proposals[at]!
-    if (typeof indexOrResult !== "number") return toResult(indexOrResult, id)
+    if (typeof indexOrResult !== "number") return withId(command, toResult(indexOrResult, id))
     if (indexOrResult > state.index) return Result.fail(new Ambiguous({ id }))
     const result = replica.resultAt(indexOrResult) ?? findStoredResult(state, command.sender)
-    return toResult(result, id, mayBeDuplicate)
+    return withId(command, toResult(result, id, mayBeDuplicate))
   })
 }
+
+/** The first attempt of an add may have been a batch, by a node that has guarded its id (RF9). */
+const withId = ({ operation }: Command, result: Result.Result<Written, WriteError>) =>
+  operation._tag === "AddDocument" && Result.isSuccess(result) && result.success.id === undefined
+    ? Result.succeed({ ...result.success, id: operation.document["_id"] as string })
+    : result
 
 const allAmbiguous = ({ proposals }: Batch): Results =>
   proposals.map(({ id }) => Result.fail(new Ambiguous({ id })))
