@@ -14,7 +14,7 @@ const run = {
 
 it.effect("[WR8] transactions are strictly serializable under faults", () =>
   Effect.gen(function* () {
-    const { history, violations } = yield* Sim.run(bankOptions(run))
+    const { history, violations } = yield* Sim.run(bankOptions({ ...run, hasTransactions: true }))
     assert.deepStrictEqual(violations, [])
     assert.isAbove(history.filter(({ outcome }) => outcome !== undefined).length, 50)
   })

@@ -8,6 +8,7 @@ import * as Context from "effect/Context"
 import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as RpcGroup from "effect/rpc/RpcGroup"
+import * as Struct from "effect/Struct"
 import type { Fault } from "../../src/program/Fault.ts"
 import type { FaultPlan } from "../../src/program/FaultPlan.ts"
 import * as Sim from "../../src/program/Sim.ts"
@@ -136,9 +137,9 @@ const losesDisks = (faults: CloudRun["faults"]): boolean =>
 
 export const cloudOptions = (run: CloudRun): Sim.Options<Input, Output, Disk> => {
   const profile = drawProfile(run.seed)
-  const { seconds, hasDisk = false, clients = profile.clients, ...rest } = run
+  const { seconds, hasDisk = false, clients = profile.clients } = run
   return {
-    ...rest,
+    ...Struct.omit(run, ["seconds", "hasDisk", "hasPeers", "hasTransactions"]),
     clients,
     duration: seconds * 1_000,
     node: nodeOf(run, Services),

@@ -11,7 +11,15 @@ it.effect(
     Effect.gen(function* () {
       const faults = { partitions: true, crashes: true, resets: true, fromMs: foundedMs }
       const { violations, history } = yield* Sim.runTwice(
-        peerOptions({ seed: 1, nodes: 3, clients: 3, seconds: 30, livenessPhase: 12_000, faults })
+        peerOptions({
+          hasPeers: true,
+          seed: 1,
+          nodes: 3,
+          clients: 3,
+          seconds: 30,
+          livenessPhase: 12_000,
+          faults
+        })
       )
       assert.deepStrictEqual(violations, [])
       const answered = history.filter(({ outcome }) => outcome !== undefined)
