@@ -34,7 +34,7 @@ export const affectedTests = (
       for (const path of withFolders(each)) users.get(path)?.forEach((user) => reached.add(user))
     const found = tests.filter((test) => reached.has(test))
     // A test may compute the name of a file, such as that of its data.
-    const home = /^(?:(?:packages|examples)\/[^/]+|releases)\//.exec(file)?.[0]
+    const home = /^(?:(?:packages|examples)\/[^/]+|bench|releases)\//.exec(file)?.[0]
     const isUnknown = found.length === 0 && home !== undefined && !file.endsWith(".md")
     for (const test of isUnknown ? tests.filter((each) => each.startsWith(home)) : found)
       affected.add(test)

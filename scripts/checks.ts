@@ -12,12 +12,9 @@ export const checksByTopic: Record<string, Record<string, Check>> = {
       "packages/node/test/archive/main.ts"
     ],
     build: ["builds a large index while the leader is killed", "packages/node/test/checkBuild.ts"],
-    costs: [
-      "counts the work of requests, against budgets",
-      "packages/benchmarks/src/costs/main.ts"
-    ],
+    costs: ["counts the work of requests, against budgets", "bench/src/costs/main.ts"],
     hosts: ["changes the addresses and keys of three hosts", "packages/cli/test/hosts/main.ts"],
-    limits: ["times the steps of a node at its limits", "packages/benchmarks/src/limits/main.ts"],
+    limits: ["times the steps of a node at its limits", "bench/src/limits/main.ts"],
     model: [
       "compares the writes of every entry point with a model",
       "packages/cli/test/model/main.ts"
@@ -83,7 +80,7 @@ export const checksByTopic: Record<string, Record<string, Check>> = {
   Releases: {
     benchmarks: [
       "runs the README's benchmarks and bench tpcc at a tiny size",
-      "packages/benchmarks/src/smoke/main.ts"
+      "bench/src/smoke/main.ts"
     ],
     effect: ["runs the tests with another version of Effect", "scripts/checkEffect.ts"],
     packages: ["packs, installs and runs the package", "scripts/checkPackages.ts"],

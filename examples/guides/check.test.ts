@@ -6,7 +6,7 @@ import { Sim } from "distri/simulation"
 import { Effect, Layer } from "effect"
 import { globSync } from "node:fs"
 import { afterAll } from "vitest"
-import { type Intermediary, Witness } from "../../packages/core/src/functions/node/Inspection.ts"
+import { type Intermediary, Witness } from "../../packages/functions/src/node/Inspection.ts"
 import { type Guide, guides, unchecked } from "./check/guides.ts"
 import { batches } from "./schedules.ts"
 

@@ -1,5 +1,5 @@
 /** The ports of `ports.ts` as addresses. */
-import { Address } from "@distri/core/transport/Address"
+import { Address } from "@distri/rpc/transport/Address"
 import * as Effect from "effect/Effect"
 import { freePorts } from "./ports.ts"
 

@@ -4,7 +4,7 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import type { Test } from "../simulation/src/contract/transport/harness.ts"
 import { type RawNetwork, tests } from "../simulation/src/contract/TransportContract.ts"
-import type { Transport } from "../core/src/transport/Transport.ts"
+import type { Transport } from "../rpc/src/transport/Transport.ts"
 
 export const transportContract = (
   name: string,

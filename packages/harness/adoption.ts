@@ -1,12 +1,12 @@
 /** Compares what a leader has adopted for an entry with what a follower computes from the entry's bytes (FN61). */
 import { isDeepStrictEqual } from "node:util"
-import { decodeAll } from "../core/src/database/node/internal/replica.ts"
-import type { LogEntry } from "../core/src/log/ReplicatedLog.ts"
+import { decodeAll } from "../database/src/node/replica/replica.ts"
+import type { LogEntry } from "../log/src/protocol/ReplicatedLog.ts"
 import { type Applied, apply } from "../store/src/apply/apply.ts"
 import { digest } from "../store/src/state/Digest.ts"
 import type { State } from "../store/src/state/State.ts"
 
-export { OnAdopted } from "../core/src/database/node/internal/replica.ts"
+export { OnAdopted } from "../database/src/node/replica/replica.ts"
 
 /** The digest covers the documents, the outcomes and the builds. The rest is derived data and effects. */
 const summaryOf = ({ changes, largeSearches = [], result, state }: Applied) => ({

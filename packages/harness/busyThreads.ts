@@ -5,8 +5,8 @@ import * as Layer from "effect/Layer"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Schedule from "effect/Schedule"
 import { Client, CloudNode, type CloudNodeOptions, Service } from "../core/src/index.ts"
-import * as ThreadPool from "../core/src/threads/ThreadPool.ts"
-import { ThreadStats } from "../core/src/threads/ThreadStats.ts"
+import * as ThreadPool from "../rpc/src/threads/ThreadPool.ts"
+import { ThreadStats } from "../rpc/src/threads/ThreadStats.ts"
 
 class Parse extends Service.make("Parse") {}
 

@@ -2,12 +2,12 @@
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
-import { Client } from "../core/src/client/Client.ts"
-import { NodeId } from "../core/src/rpc/UpdateInfo.ts"
-import { PeerId } from "../core/src/transport/PeerId.ts"
-import * as ClientConnection from "../core/src/rpc/ClientConnection.ts"
-import * as MemoryTransport from "../core/src/transport/MemoryTransport.ts"
-import type { Proof } from "../core/src/transport/Proof.ts"
+import { Client } from "../core/src/Client.ts"
+import { NodeId } from "../rpc/src/wire/UpdateInfo.ts"
+import { PeerId } from "../rpc/src/transport/PeerId.ts"
+import * as ClientConnection from "../rpc/src/wire/ClientConnection.ts"
+import * as MemoryTransport from "../rpc/src/transport/MemoryTransport.ts"
+import type { Proof } from "../rpc/src/transport/Proof.ts"
 import { address } from "./cloud.ts"
 
 export interface Kind {

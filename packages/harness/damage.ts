@@ -1,6 +1,6 @@
 /** Damages a node's state in place, as a bug or bad memory would. The tests of the audit and the repair share it. */
 import * as Schema from "effect/Schema"
-import * as Collection from "../core/src/database/collection/Collection.ts"
+import * as Collection from "../database/src/collection/Collection.ts"
 import { apply } from "../store/src/apply/apply.ts"
 import type { State } from "../store/src/state/State.ts"
 import * as Tree from "../store/src/tree/Tree.ts"

@@ -1,10 +1,10 @@
 /** Draws documents that hide the ids of files, and checks that a node keeps exactly those files. */
 import { assert } from "@effect/vitest"
 import { Context, Effect, Schedule } from "effect"
-import { KeepFreeMs } from "../core/src/database/node/internal/fileRecords.ts"
-import { rawOf } from "../core/src/database/node/RawDatabase.ts"
+import { KeepFreeMs } from "../database/src/node/files/fileRecords.ts"
+import { rawOf } from "../database/src/node/RawDatabase.ts"
 import { Database, Files } from "../core/src/index.ts"
-import { StandIn } from "../core/src/storage/Storage.ts"
+import { StandIn } from "../database/src/protocol/storage/Storage.ts"
 import type { Value } from "../store/src/value/Value.ts"
 import { fileOf } from "./albums.ts"
 import { drawer } from "./drawnTexts.ts"

@@ -2,7 +2,7 @@
  * A test kernel does not wait for Web Crypto, with which Effect's workflows hash their ids. A fiber that a microtask
  * resumes runs between the kernel's events, so the digest must stay synchronous for the whole test.
  */
-import * as Sha256 from "@distri/core/sha256"
+import * as Sha256 from "@distri/rpc/base/sha256"
 import * as Digest from "effect/crypto/Digest"
 
 const original = Digest.sha256.implementation

@@ -4,7 +4,7 @@
  *
  * **Gotcha**: time does not wait for a socket, a file or WebCrypto. A test that uses them needs `it.live`.
  */
-import { loadLazyModules } from "@distri/core/lazyModule"
+import { loadLazyModules } from "@distri/rpc/base/lazyModule"
 import { assert, it } from "@effect/vitest"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"

@@ -36,10 +36,10 @@ const build = [
   "scripts/release/{newcomer,projects,shell}.ts"
 ]
 const template = ["packages/create-distri/**", "examples/starter/**"]
-const log = ["packages/raft/src/**", "packages/core/src/log/**"]
-const database = ["packages/store/src/**", "packages/core/src/{database,functions}/**"]
-const wire = ["packages/core/src/{rpc,transport}/**"]
-const cloud = ["packages/core/src/{client,cloud,nodes}/**", "packages/node/src/**"]
+const log = ["packages/{log,raft}/src/**"]
+const database = ["packages/{database,functions,store}/src/**"]
+const wire = ["packages/rpc/src/**"]
+const cloud = ["packages/{core,features,node}/src/**"]
 
 const checkCommands = "node scripts/release/checkCommands.ts"
 
@@ -48,7 +48,7 @@ export const parts: Readonly<Record<string, Part>> = {
     summary: "the slow tests; --all adds their repeats on further seeds and engines",
     isDefault: true,
     steps: (withRepeats) => ["pnpm test-long", ...(withRepeats ? ["pnpm test-repeats"] : [])],
-    covers: ["{packages,examples}/**/*.{ts,tsx}", "vitest.*"]
+    covers: ["{bench,packages,examples}/**/*.{ts,tsx}", "vitest.*"]
   },
   postgres: {
     summary: "the engine contract tests on PostgreSQL; --all adds the examples",
@@ -79,11 +79,7 @@ export const parts: Readonly<Record<string, Part>> = {
     isDefault: true,
     runsSources: true,
     steps: () => ["node scripts/release/checkReleases.ts"],
-    covers: [
-      "packages/!(benchmarks)/src/**",
-      "releases/{data,open}/**",
-      "scripts/release/checkReleases.ts"
-    ]
+    covers: ["packages/*/src/**", "releases/{data,open}/**", "scripts/release/checkReleases.ts"]
   },
   previous: {
     summary: "the names, flags and programs of the last release; --all adds the newest Effect",
@@ -91,7 +87,7 @@ export const parts: Readonly<Record<string, Part>> = {
     steps: acceptingAll("node scripts/release/checkPrevious.ts"),
     covers: [
       ...build,
-      "packages/!(benchmarks)/src/**",
+      "packages/*/src/**",
       "releases/previous/**",
       "scripts/release/{checkPrevious,surface}.ts"
     ]
@@ -123,15 +119,15 @@ export const parts: Readonly<Record<string, Part>> = {
     isDefault: true,
     steps: () => ["pnpm check costs"],
     covers: [
-      "packages/{cluster,core,gateway,raft,store}/src/**",
-      "packages/benchmarks/src/costs/**",
+      "packages/{cluster,core,database,features,functions,gateway,log,raft,rpc,store}/src/**",
+      "bench/src/costs/**",
       "examples/conduit/*.ts"
     ]
   },
   e2e: {
     summary: "the slow tests that drive programs or a browser",
     steps: () => ["pnpm test-e2e"],
-    covers: ["{packages,examples}/**/*.{ts,tsx}", "docs/operating/deploying.md", "vitest.*"]
+    covers: ["{bench,packages,examples}/**/*.{ts,tsx}", "docs/operating/deploying.md", "vitest.*"]
   },
   installing: {
     summary: "the commands of installing.md and the examples' README; --all adds pnpm",
@@ -163,7 +159,7 @@ export const parts: Readonly<Record<string, Part>> = {
       ...build,
       "scripts/{checkPackages,unreached,withoutEffect}.ts",
       "scripts/release/leftovers*.ts",
-      "packages/node/src/internal/threads/**"
+      "packages/node/src/threads/**"
     ]
   },
   template: {
@@ -197,19 +193,19 @@ export const parts: Readonly<Record<string, Part>> = {
     summary: "each benchmark of the README, and bench tpcc, at a tiny size",
     runsSources: true,
     steps: () => ["pnpm check benchmarks"],
-    covers: ["packages/benchmarks/**", "examples/conduit/*.ts"]
+    covers: ["bench/**", "examples/conduit/*.ts"]
   },
   limits: {
     summary: "the duration of a node's steps at its limits",
     steps: () => ["pnpm check limits"],
-    covers: [...database, ...wire, "packages/benchmarks/src/limits/**"]
+    covers: [...database, ...wire, "bench/src/limits/**"]
   },
   repair: {
     summary: "the repair of damaged replicas",
     steps: () => ["pnpm check repair"],
     covers: [
       "packages/store/src/state/**",
-      "packages/core/src/database/node/**",
+      "packages/database/src/node/**",
       "packages/node/test/repair/**"
     ]
   },
@@ -218,7 +214,7 @@ export const parts: Readonly<Record<string, Part>> = {
     runsSources: true,
     steps: () => ["pnpm check archive"],
     covers: [
-      "packages/core/src/{,cloud/internal/}storage/**",
+      "packages/features/src/backup/**",
       "packages/cli/src/restore/**",
       "packages/node/test/archive/**"
     ]

@@ -3,10 +3,10 @@
 import { assert, it } from "@effect/vitest"
 import { ClusterDistri, Queue } from "@distri/cluster"
 import { Client, CloudNode, Mutation, Query, Service, Topic, User } from "@distri/core"
-import { audit } from "@distri/core/cloud/audit"
-import { ListFailures } from "@distri/core/cloud/FailureService"
-import { type FailureQuery, gatherFailures } from "@distri/core/client/gatherFailures"
-import { Load } from "@distri/core/rpc/Load"
+import { audit } from "@distri/features/node/audit"
+import { ListFailures } from "@distri/features/monitoring/failures/FailureService"
+import { type FailureQuery, gatherFailures } from "@distri/core/operator/gatherFailures"
+import { Load } from "@distri/rpc/base/Load"
 import { Gateway } from "@distri/gateway"
 import {
   Context,

@@ -1,6 +1,6 @@
 import { Service } from "@distri/core"
 import { assert, it } from "@effect/vitest"
-import { partsOf } from "../src/internal/parts.ts"
+import { partsOf } from "../src/parts.ts"
 
 class Remove extends Service.make("Remove") {}
 class Add extends Service.make("Add") {}

@@ -9,23 +9,23 @@
  *
  * better-auth runs on the nodes, beside the database. A gateway passes its requests on, and asks a node who calls.
  */
-import type { Client } from "@distri/core/client/Client"
+import type { Client } from "@distri/core/Client"
 import { TestUsers } from "@distri/core/cloud/TestUsers"
-import type { Database } from "@distri/core/database/node/Database"
-import type * as User from "@distri/core/rpc/User"
+import type { Database } from "@distri/database/node/Database"
+import type * as User from "@distri/rpc/service/User"
 import type { Accounts } from "@distri/gateway/Accounts"
 import type { APIError, Auth, BetterAuthOptions } from "better-auth"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Record from "effect/Record"
 import type { Collections } from "./Collections.ts"
-import { makeAccounts } from "./internal/gateway.ts"
-import * as Node from "./internal/node.ts"
-import * as Promises from "./internal/promises.ts"
-import * as Mails from "./internal/mails.ts"
-import * as Settings from "./internal/settings.ts"
-import { makeTestUsers } from "./internal/testUsers.ts"
-import { lookup } from "./internal/users.ts"
+import { makeAccounts } from "./gateway.ts"
+import * as Node from "./node.ts"
+import * as Promises from "./promises.ts"
+import * as Mails from "./mails.ts"
+import * as Settings from "./settings.ts"
+import { makeTestUsers } from "./testUsers.ts"
+import { lookup } from "./users.ts"
 
 /** What the schema of the user has at least. It may also have any field of better-auth's user. @category models */
 export interface Login {

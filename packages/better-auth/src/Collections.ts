@@ -1,8 +1,9 @@
-/** The types of the collections that `internal/models.ts` makes for the options `O`. */
-import type { Collection, WithRules } from "@distri/core/database/collection/Collection"
+/** The types of the collections that `models.ts` makes for the options `O`. */
 import type { Account, BetterAuthOptions, Session, User, Verification } from "better-auth"
 import type * as Schema from "effect/Schema"
 import type { Simplify, UnionToIntersection } from "effect/Types"
+import type { Collection } from "@distri/database/collection/schema/Definition"
+import type { WithRules } from "@distri/database/collection/Collection"
 
 /** By the name of the model. A document has `_id` for `id`, and a field of the type `json` as text. @category models */
 export type Collections<O extends BetterAuthOptions> = {

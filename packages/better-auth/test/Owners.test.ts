@@ -1,10 +1,10 @@
 import { asSystem, Client, db } from "@distri/core"
-import { sendBatch } from "@distri/core/client/bulkEditing"
-import * as LocalMutations from "@distri/core/functions/node/LocalMutations"
+import { sendBatch } from "@distri/core/operator/bulkEditing"
+import * as LocalMutations from "@distri/functions/node/LocalMutations"
 import { assert } from "@effect/vitest"
 import { organization } from "better-auth/plugins/organization"
 import { Cause, Context, Effect, Fiber, Latch, Layer } from "effect"
-import { CascadedMax } from "../../core/src/functions/references/cascade.ts"
+import { CascadedMax } from "../../functions/src/references/cascade.ts"
 import { BetterAuth } from "../src/index.ts"
 import { emailAndPassword, Me, start, test } from "./program.ts"
 

@@ -1,6 +1,6 @@
 /** The hashing of passwords under a crowd: its turns, its limits, its nodes and its threads. */
-import * as OwnClient from "@distri/core/client/OwnClient"
-import { Load } from "@distri/core/rpc/Load"
+import * as OwnClient from "@distri/core/OwnClient"
+import { Load } from "@distri/rpc/base/Load"
 import { assert, vi } from "@effect/vitest"
 import * as Stock from "better-auth/crypto"
 import { Clock, Effect, Fiber, Layer, Option } from "effect"
@@ -9,7 +9,7 @@ import { readdirSync } from "node:fs"
 import { getPriority } from "node:os"
 import { long } from "../../harness/tags.ts"
 import { BetterAuth } from "../src/index.ts"
-import * as Scrypt from "../src/internal/scrypt.ts"
+import * as Scrypt from "../src/scrypt.ts"
 import {
   app,
   emailAndPassword,

@@ -12,7 +12,7 @@ import {
   type Transport,
   User
 } from "@distri/core"
-import { rawOf } from "@distri/core/database/node/RawDatabase"
+import { rawOf } from "@distri/database/node/RawDatabase"
 import { Gateway, type GatewayOptions } from "@distri/gateway"
 import type { Accounts } from "@distri/gateway/Accounts"
 import { DistriNode } from "@distri/node"

@@ -5,9 +5,9 @@ import { TestCloud } from "@distri/simulation"
 import { Context, Effect, identity, Layer, ManagedRuntime, type Scope } from "effect"
 import { RpcGroup } from "effect/rpc"
 import { afterAll, beforeAll, vi } from "vitest"
-import * as Adapter from "../src/internal/adapter.ts"
-import * as Models from "../src/internal/models.ts"
-import * as Store from "../src/internal/store.ts"
+import * as Adapter from "../src/adapter.ts"
+import * as Models from "../src/models.ts"
+import * as Store from "../src/store.ts"
 
 const StoreOfNode = Context.Service<Store.Store>("test/Store")
 

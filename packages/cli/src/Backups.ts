@@ -1,36 +1,33 @@
 /** `distri backup` and `restore`. */
-import { Backup, Client, TakeBackup } from "@distri/core"
-import { backupName } from "@distri/core/log/storage/DiskStorage"
-import { Disk } from "@distri/core/log/storage/Disk"
-import * as NodeDisk from "@distri/node/NodeDisk"
 import * as Command from "effect/cli/Command"
 import * as Effect from "effect/Effect"
 import * as FileSystem from "effect/FileSystem"
-import { sumAll } from "effect/Number"
 import * as Stream from "effect/Stream"
 import { existsSync } from "node:fs"
 import * as path from "node:path"
-import { load, openCollections, verifyWithKeys } from "./backupFile.ts"
-import * as BackupSource from "./backupSource.ts"
-import { atNode, clientLayer, hasClientKey, withClient } from "./Connection.ts"
+import { Backup, Client, TakeBackup } from "@distri/core"
+import { backupName } from "@distri/log/storage/DiskStorage"
+import { Disk } from "@distri/log/storage/Disk"
+import * as NodeDisk from "@distri/node/NodeDisk"
+import { load, openCollections, summarize, verifyWithKeys } from "./restore/backupFile.ts"
+import * as BackupSource from "./restore/backupSource.ts"
+import { atNode, clientLayer, hasClientKey, withClient } from "./terminal/Connection.ts"
 import { skipTriggers } from "./db/checks.ts"
-import * as Files from "./Files.ts"
-import { argument, force, textFlag } from "./Flags.ts"
+import * as Files from "./terminal/Files.ts"
+import { argument, force, textFlag } from "./terminal/Flags.ts"
 import {
   describe,
+  formatBytes,
   JsonFlag,
   note,
   noteIgnored,
   notFound,
-  formatBytes,
-  formatNumber,
-  plural,
   report,
   reportAll,
   table
-} from "./Output.ts"
-import { print, StandardStreams, failCommand, type UserError, warn } from "./Program.ts"
-import * as Progress from "./Progress.ts"
+} from "./terminal/Output.ts"
+import { failCommand, print, StandardStreams, type UserError, warn } from "./terminal/Program.ts"
+import * as Progress from "./terminal/Progress.ts"
 import * as Archived from "./restore/archived.ts"
 import * as Changes from "./restore/changes.ts"
 import * as Fields from "./restore/fields.ts"
@@ -42,28 +39,6 @@ import {
   rewindsCollections
 } from "./restore/flags.ts"
 import * as Whole from "./restore/whole.ts"
-
-const countDocuments = (collections: Backup.Summary["collections"]) =>
-  sumAll(collections.map(({ count }) => count))
-
-/** What a backup holds, as JSON and as text. */
-export const summarize = (
-  file: string,
-  { cluster, collections, digest, time, version }: Backup.Summary
-) => {
-  const lastEntryTime = new Date(time).toISOString()
-  return {
-    json: {
-      file,
-      cluster,
-      version,
-      digest,
-      lastEntry: lastEntryTime,
-      collections: collections.map(({ count, name }) => ({ name, documents: count }))
-    },
-    text: `${plural(countDocuments(collections), "document")} in ${plural(collections.length, "collection")}, version ${formatNumber(version)} of ${lastEntryTime}, digest ${digest}`
-  }
-}
 
 /** Writes a backup, and verifies it before the file appears. */
 export const save = <E, R>(bytes: Stream.Stream<Uint8Array, E, R>, file: string, force: boolean) =>

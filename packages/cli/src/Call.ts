@@ -7,10 +7,10 @@ import {
   type StreamError,
   User
 } from "@distri/core"
-import { NoteCallAs } from "@distri/core/cloud/AccessServices"
-import { borrowUser } from "@distri/core/client/borrowUser"
-import { decodeUtf8, jsonOf } from "@distri/core/rpc/codec/JsonCodec"
-import { streamKindOf } from "@distri/core/rpc/codec/Parts"
+import { NoteCallAs } from "@distri/features/admin/AccessServices"
+import { borrowUser } from "@distri/core/operator/borrowUser"
+import { decodeUtf8, jsonOf } from "@distri/rpc/codec/json/JsonCodec"
+import { streamKindOf } from "@distri/rpc/codec/values/Parts"
 import * as Command from "effect/cli/Command"
 import * as Flag from "effect/cli/Flag"
 import * as Effect from "effect/Effect"
@@ -20,9 +20,9 @@ import * as RpcClient from "effect/rpc/RpcClient"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import { isUtf8 } from "node:buffer"
-import { atNode, hasClientKey, withClient } from "./Connection.ts"
-import { escapeControls } from "./escapeControls.ts"
-import * as Files from "./Files.ts"
+import { atNode, hasClientKey, withClient } from "./terminal/Connection.ts"
+import { escapeControls } from "./values/escapeControls.ts"
+import * as Files from "./terminal/Files.ts"
 import {
   argument,
   booleanFlag,
@@ -31,11 +31,11 @@ import {
   optionalFlag,
   repeatableFlag,
   textFlag
-} from "./Flags.ts"
-import { stringify } from "./formats/extendedJson.ts"
+} from "./terminal/Flags.ts"
+import { stringify } from "./values/extendedJson.ts"
 import { decode } from "./formats/text.ts"
-import { describe, JsonFlag, note, notFound, formatBytes } from "./Output.ts"
-import { StandardStreams, type UserError, failCommand } from "./Program.ts"
+import { describe, JsonFlag, note, notFound, formatBytes } from "./terminal/Output.ts"
+import { StandardStreams, type UserError, failCommand } from "./terminal/Program.ts"
 
 const dataMaxMiB = 256
 

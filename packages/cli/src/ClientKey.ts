@@ -5,8 +5,8 @@ import * as KeyFile from "@distri/node/KeyFile"
 import * as Argument from "effect/cli/Argument"
 import * as Command from "effect/cli/Command"
 import * as Effect from "effect/Effect"
-import { describe, report } from "./Output.ts"
-import { failCommand } from "./Program.ts"
+import { describe, report } from "./terminal/Output.ts"
+import { failCommand } from "./terminal/Program.ts"
 
 const nameArgument = Argument.String("NAME").pipe(
   Argument.withDescription("The client's name, as seen by handlers and used in distri refuse")

@@ -7,8 +7,8 @@ import { importRelease } from "./compat/importRelease.ts"
 import { releaseOf } from "./compat/release.ts"
 import { compareServices, formatServices } from "./compat/services.ts"
 import { compareWork, isBreaking } from "./compat/work.ts"
-import { describe, report } from "./Output.ts"
-import { failCommand } from "./Program.ts"
+import { describe, report } from "./terminal/Output.ts"
+import { failCommand } from "./terminal/Program.ts"
 
 const moduleArgument = (name: string, description: string) =>
   Argument.File(name, { mustExist: true }).pipe(Argument.withDescription(description))

@@ -2,23 +2,23 @@
  * `distri engine copy`: migrates a database between the embedded log, NATS JetStream and PostgreSQL, by taking a
  * backup and restoring it.
  */
-import { type Backup, Client, TakeBackup } from "@distri/core"
 import * as Command from "effect/cli/Command"
 import * as Flag from "effect/cli/Flag"
 import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
-import { load } from "./backupFile.ts"
-import { prepareFolder, summarize } from "./Backups.ts"
-import * as BackupSource from "./backupSource.ts"
-import { clientLayer, hasReplied, discoverStats, discoverViews } from "./Connection.ts"
-import * as Files from "./Files.ts"
-import { countFlag, optionalFlag, textFlag } from "./Flags.ts"
+import { type Backup, Client, TakeBackup } from "@distri/core"
+import { load, summarize } from "./restore/backupFile.ts"
+import { prepareFolder } from "./Backups.ts"
+import * as BackupSource from "./restore/backupSource.ts"
+import { clientLayer, discoverStats, discoverViews, hasReplied } from "./terminal/Connection.ts"
+import * as Files from "./terminal/Files.ts"
+import { countFlag, optionalFlag, textFlag } from "./terminal/Flags.ts"
 import { move } from "./move/command.ts"
-import { describe, formatBytes, noteIgnored, report } from "./Output.ts"
-import { UserError, failCommand } from "./Program.ts"
-import * as Progress from "./Progress.ts"
+import { describe, formatBytes, noteIgnored, report } from "./terminal/Output.ts"
+import { failCommand, UserError } from "./terminal/Program.ts"
+import * as Progress from "./terminal/Progress.ts"
 import * as Archived from "./restore/archived.ts"
 
 const flags = {

@@ -1,19 +1,19 @@
 /** `distri logs`: shows and follows what has failed on the nodes, and finds a failure by the reference of a 500. */
 import { Client } from "@distri/core"
-import { type Failure, failureKinds } from "@distri/core/cloud/FailureService"
+import { type Failure, failureKinds } from "@distri/features/monitoring/failures/FailureService"
 import {
   type FailureQuery,
   type GatheredFailures,
   gatherFailures
-} from "@distri/core/client/gatherFailures"
-import { similarName } from "@distri/core/similarName"
+} from "@distri/core/operator/gatherFailures"
+import { similarName } from "@distri/rpc/base/similarName"
 import * as Argument from "effect/cli/Argument"
 import * as Command from "effect/cli/Command"
 import * as Effect from "effect/Effect"
-import { discoverViews, withClient } from "./Connection.ts"
-import { argument, booleanFlag, countFlag, textFlag } from "./Flags.ts"
-import { describe, formatNumber, note, notFound, oneLine, report } from "./Output.ts"
-import { failCommand } from "./Program.ts"
+import { discoverViews, withClient } from "./terminal/Connection.ts"
+import { argument, booleanFlag, countFlag, textFlag } from "./terminal/Flags.ts"
+import { describe, formatNumber, note, notFound, oneLine, report } from "./terminal/Output.ts"
+import { failCommand } from "./terminal/Program.ts"
 
 const pollEvery = "1 second"
 /** A message with its stack takes a screen, so a search that finds more shows lines. */

@@ -1,11 +1,15 @@
 /** `distri migrate`: rewrites the documents that need an upgrade, with the schemas that the nodes have. */
 import { Client } from "@distri/core"
-import { ListMigrations, Migrate, type MigrationStatus } from "@distri/core/cloud/DataServices"
+import {
+  ListMigrations,
+  Migrate,
+  type MigrationStatus
+} from "@distri/features/upgrades/DataServices"
 import * as Command from "effect/cli/Command"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
-import { atNode, discoverViews, withClient } from "./Connection.ts"
-import { booleanFlag, optionalArgument } from "./Flags.ts"
+import { atNode, discoverViews, withClient } from "./terminal/Connection.ts"
+import { booleanFlag, optionalArgument } from "./terminal/Flags.ts"
 import { explainErrors, noteHints } from "./operator/Operator.ts"
 import {
   describe,
@@ -15,9 +19,9 @@ import {
   notFound,
   plural,
   reportAll
-} from "./Output.ts"
-import { failCommand } from "./Program.ts"
-import * as Progress from "./Progress.ts"
+} from "./terminal/Output.ts"
+import { failCommand } from "./terminal/Program.ts"
+import * as Progress from "./terminal/Progress.ts"
 
 /**
  * The leader if it has the service, since only that knows when it will migrate. A node that is not reported as ready is

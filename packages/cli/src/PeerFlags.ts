@@ -6,9 +6,9 @@ import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
 import * as os from "node:os"
 import * as path from "node:path"
-import { AddressFlag } from "./Connection.ts"
-import { plural } from "./Output.ts"
-import { failCommand } from "./Program.ts"
+import { AddressFlag } from "./terminal/Connection.ts"
+import { plural } from "./terminal/Output.ts"
+import { failCommand } from "./terminal/Program.ts"
 
 export const folder = Flag.String("folder").pipe(
   Flag.optional,

@@ -17,13 +17,13 @@ import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import { existsSync } from "node:fs"
 import { readCloudKey } from "./ClientKey.ts"
-import { type AddressFlag, clientLayer, seeds } from "./Connection.ts"
-import * as Files from "./Files.ts"
-import { durationFlag } from "./Flags.ts"
+import { type AddressFlag, clientLayer, seeds } from "./terminal/Connection.ts"
+import * as Files from "./terminal/Files.ts"
+import { durationFlag } from "./terminal/Flags.ts"
 import { decode } from "./formats/text.ts"
-import { describe, formatBytes, note, report } from "./Output.ts"
+import { describe, formatBytes, note, report } from "./terminal/Output.ts"
 import { folder, resolveHome } from "./PeerFlags.ts"
-import { failCommand } from "./Program.ts"
+import { failCommand } from "./terminal/Program.ts"
 
 export const invite = Command.make(
   "invite",

@@ -3,10 +3,10 @@ import { Address, Client, Rollout, StatsService } from "@distri/core"
 import { DistriNode } from "@distri/node"
 import * as Command from "effect/cli/Command"
 import * as Effect from "effect/Effect"
-import { AddressFlag } from "./Connection.ts"
-import { booleanFlag, optionalArgument } from "./Flags.ts"
-import { describe, report } from "./Output.ts"
-import { failCommand } from "./Program.ts"
+import { AddressFlag } from "./terminal/Connection.ts"
+import { booleanFlag, optionalArgument } from "./terminal/Flags.ts"
+import { describe, report } from "./terminal/Output.ts"
+import { failCommand } from "./terminal/Program.ts"
 
 const addressArgument = optionalArgument(
   "ADDRESS",

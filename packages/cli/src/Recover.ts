@@ -2,16 +2,17 @@
  * `distri recover`: after a majority of the voters is lost for good, saves the newest remaining copy of the
  * database as a backup. It changes no copy, so it is safe to run even if the majority comes back.
  */
-import { Address, Backup, Client, TakeBackup } from "@distri/core"
-import { NodeDisk } from "@distri/node"
 import * as Command from "effect/cli/Command"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
-import { save, summarize } from "./Backups.ts"
-import { clientLayer } from "./Connection.ts"
-import { argument, force, repeatableFlag, textFlag } from "./Flags.ts"
-import { describe, formatNumber, report, table } from "./Output.ts"
-import { failCommand } from "./Program.ts"
+import { Address, Backup, Client, TakeBackup } from "@distri/core"
+import { NodeDisk } from "@distri/node"
+import { save } from "./Backups.ts"
+import { summarize } from "./restore/backupFile.ts"
+import { clientLayer } from "./terminal/Connection.ts"
+import { argument, force, repeatableFlag, textFlag } from "./terminal/Flags.ts"
+import { describe, formatNumber, report, table } from "./terminal/Output.ts"
+import { failCommand } from "./terminal/Program.ts"
 import { findSurvivors } from "./survivors.ts"
 
 export const recover = Command.make(

@@ -4,14 +4,14 @@
  * `Refuse` removes the member and keeps its name from returning. The leader protects the
  * quorum too (LM5), but it keeps a request that it cannot grant, and gives no reason. So the command checks first.
  */
-import { Client, ListRefused, Refuse, Stats } from "@distri/core"
-import { isComputeOnly } from "@distri/core/cloud/internal/computeOnly"
 import * as Argument from "effect/cli/Argument"
 import * as Command from "effect/cli/Command"
 import * as Effect from "effect/Effect"
-import { currentViews, discoverStats, hasReplied, withClient } from "./Connection.ts"
-import { describe, note, notFound, report } from "./Output.ts"
-import { failCommand } from "./Program.ts"
+import { Client, ListRefused, Refuse, Stats } from "@distri/core"
+import { isComputeOnly } from "@distri/features/node/ComputeOnly"
+import { currentViews, discoverStats, hasReplied, withClient } from "./terminal/Connection.ts"
+import { describe, note, notFound, report } from "./terminal/Output.ts"
+import { failCommand } from "./terminal/Program.ts"
 
 /** Why `node` cannot be removed now, judging by the nodes that have replied. */
 export const obstacleTo = (

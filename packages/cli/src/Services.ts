@@ -1,14 +1,14 @@
 /** `distri services`: lists the services of a cloud. */
 import { Client } from "@distri/core"
-import { isBuiltIn } from "@distri/core/cloud/PublicServices"
+import { isBuiltIn } from "@distri/features/monitoring/PublicServices"
 import { fetchKinds } from "@distri/core/cloud/ServiceKinds"
-import type { UpdateInfo } from "@distri/core/rpc/UpdateInfo"
+import type { UpdateInfo } from "@distri/rpc/wire/UpdateInfo"
 import * as Arr from "effect/Array"
 import * as Command from "effect/cli/Command"
 import * as Effect from "effect/Effect"
-import { discoverViews, withClient } from "./Connection.ts"
-import { booleanFlag } from "./Flags.ts"
-import { describe, note, reportAll } from "./Output.ts"
+import { discoverViews, withClient } from "./terminal/Connection.ts"
+import { booleanFlag } from "./terminal/Flags.ts"
+import { describe, note, reportAll } from "./terminal/Output.ts"
 
 export const services = Command.make(
   "services",

@@ -15,10 +15,10 @@ import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import * as path from "node:path"
 import { createInterface } from "node:readline"
-import { durationFlag, repeatableFlag } from "./Flags.ts"
-import { describe, formatBytes, note, noteIgnored, report } from "./Output.ts"
+import { durationFlag, repeatableFlag } from "./terminal/Flags.ts"
+import { describe, formatBytes, note, noteIgnored, report } from "./terminal/Output.ts"
 import { peerLayer, peerFlags, viewsFlag, formatViews } from "./PeerFlags.ts"
-import { errorLine, failCommand } from "./Program.ts"
+import { errorLine, failCommand } from "./terminal/Program.ts"
 
 const quotaWarning =
   "View quotas rely on honest clients: a viewer can keep a copy of any file it has viewed."

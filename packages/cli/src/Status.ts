@@ -1,10 +1,10 @@
 /** `distri nodes`, `stats` and `top`: show the state, counters and load of the nodes. */
 import { Address, Client, Diagnosis, type EngineServers, Stats, StorageStats } from "@distri/core"
-import { EngineStats, summarize } from "@distri/core/cloud/EngineStats"
-import { DashboardStats } from "@distri/core/cloud/PublicServices"
-import { describeHold } from "@distri/core/cloud/MoveServices"
+import { EngineStats, summarize } from "@distri/features/monitoring/EngineStats"
+import { DashboardStats } from "@distri/features/monitoring/PublicServices"
+import { describeHold } from "@distri/features/admin/MoveServices"
 import * as SingleNode from "@distri/core/cloud/SingleNode"
-import { ThreadStats } from "@distri/core/threads/ThreadStats"
+import { ThreadStats } from "@distri/rpc/threads/ThreadStats"
 import * as Command from "effect/cli/Command"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
@@ -19,10 +19,10 @@ import {
   discoverStats,
   type Unreachable,
   withClient
-} from "./Connection.ts"
+} from "./terminal/Connection.ts"
 import { field, renderDiagnosis, renderLeaderChanges, renderPool } from "./diagnosis.ts"
-import { escapeControls } from "./escapeControls.ts"
-import { countFlag, durationFlag, optionalArgument, optionalFlag } from "./Flags.ts"
+import { escapeControls } from "./values/escapeControls.ts"
+import { countFlag, durationFlag, optionalArgument, optionalFlag } from "./terminal/Flags.ts"
 import {
   type Columns,
   describe,
@@ -32,8 +32,8 @@ import {
   report,
   reportAll,
   table
-} from "./Output.ts"
-import { print, StandardStreams } from "./Program.ts"
+} from "./terminal/Output.ts"
+import { print, StandardStreams } from "./terminal/Program.ts"
 import { remove } from "./RemoveNode.ts"
 
 type NodeStatus = Stats.Stats | Unreachable

@@ -10,10 +10,10 @@ import * as Effect from "effect/Effect"
 import * as FileSystem from "effect/FileSystem"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
-import { describe, formatBytes, note, noteIgnored, report } from "./Output.ts"
+import { describe, formatBytes, note, noteIgnored, report } from "./terminal/Output.ts"
 import { peerLayer, peerFlags, viewsFlag, formatViews } from "./PeerFlags.ts"
-import { failCommand, warn } from "./Program.ts"
-import * as Progress from "./Progress.ts"
+import { failCommand, warn } from "./terminal/Program.ts"
+import * as Progress from "./terminal/Progress.ts"
 
 export const view = Command.make(
   "view",

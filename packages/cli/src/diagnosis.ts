@@ -1,6 +1,6 @@
 /** Formats what `distri stats` says of a node besides its counters, for a terminal of 100 columns. */
 import type { Diagnosis as Service, Stats } from "@distri/core"
-import type { PoolStats } from "@distri/core/threads/ThreadStats"
+import type { PoolStats } from "@distri/rpc/threads/pure/ThreadLoads"
 import {
   type Columns,
   formatBytes,
@@ -9,7 +9,7 @@ import {
   oneLine,
   plural,
   table
-} from "./Output.ts"
+} from "./terminal/Output.ts"
 
 export type Diagnosis = typeof Service.successSchema.Type
 

@@ -6,19 +6,19 @@
  * ```
  */
 import { Address, Client, CloudNode } from "@distri/core"
-import * as Options from "@distri/core/Options"
-import { OnStart, type StartProgress } from "@distri/core/StartProgress"
-import { guardLoggers } from "@distri/core/cloud/internal/failures/output"
+import * as Options from "@distri/rpc/base/Options"
+import { OnStart, type StartProgress } from "@distri/rpc/base/StartProgress"
+import { guardLoggers } from "@distri/features/monitoring/failures/output"
 import { Gateway } from "@distri/gateway"
 import { standIn, TrustProxy, trustRule, withOptionsOf } from "@distri/gateway/Http"
-import { sites } from "@distri/gateway/internal/site"
+import { sites } from "@distri/gateway/site"
 import { DistriNode } from "@distri/node"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import { agentSlot } from "./dev/messages.ts"
 import { type OnReady, restartable } from "./dev/restartable.ts"
-import { isApp } from "./isApp.ts"
+import { isApp } from "./terminal/isApp.ts"
 
 type ClientOrNode = Layer.Services<ReturnType<typeof Gateway.layer<never>>>
 type Platform = Layer.Success<typeof DistriNode.layer>

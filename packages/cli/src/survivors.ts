@@ -3,13 +3,13 @@
  * nodes that lost their data have started another, and their versions say nothing about each other (BK17).
  */
 import { Address, Client, type Stats, StatsService } from "@distri/core"
-import * as ClientConnection from "@distri/core/rpc/ClientConnection"
+import * as ClientConnection from "@distri/rpc/wire/ClientConnection"
 import { DistriNode } from "@distri/node"
 import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"
-import { discoverStats, hasReplied, seeds } from "./Connection.ts"
-import { notFound, table } from "./Output.ts"
-import { failCommand } from "./Program.ts"
+import { discoverStats, hasReplied, seeds } from "./terminal/Connection.ts"
+import { notFound, table } from "./terminal/Output.ts"
+import { failCommand } from "./terminal/Program.ts"
 
 interface Survivor {
   readonly stats: Stats.Stats

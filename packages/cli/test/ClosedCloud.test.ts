@@ -7,7 +7,7 @@ import { join } from "node:path"
 import { newFolder } from "../../harness/newFolder.ts"
 import { cloudKeyOf, newSecret } from "../../harness/peer/cloud.ts"
 import { long } from "../../harness/tags.ts"
-import { Environment } from "../../node/src/internal/machine.ts"
+import { Environment } from "../../node/src/machine.ts"
 import { startNode } from "./inProcess.ts"
 
 class Notes extends Collection.make("notes", {

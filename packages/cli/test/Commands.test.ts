@@ -6,7 +6,7 @@ import * as fs from "node:fs"
 import { newFolder } from "../../harness/newFolder.ts"
 import { long } from "../../harness/tags.ts"
 import { distri } from "../src/Distri.ts"
-import * as Files from "../src/Files.ts"
+import * as Files from "../src/terminal/Files.ts"
 import { describeHealth, screen } from "../src/Status.ts"
 import { commands, startNode } from "./inProcess.ts"
 

@@ -1,6 +1,6 @@
 /** `distri consumers`, against a node with a consumer that fails. */
 import { Database, Topic } from "@distri/core"
-import { addEvent, Events } from "@distri/core/functions/topics/storage"
+import { addEvent, Events } from "@distri/features/topics/storage"
 import { assert, it } from "@effect/vitest"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"

@@ -5,7 +5,7 @@ import * as NodeFileSystem from "@effect/platform-node/NodeFileSystem"
 import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Sample from "../../postgres/test/sample.ts"
-import { Duplicates } from "../src/duplicates.ts"
+import { Duplicates } from "../src/terminal/duplicates.ts"
 import { commands } from "./inProcess.ts"
 
 /** A backup with right checksums, whose indexes became unique without a check. */

@@ -1,7 +1,7 @@
 /** What an updating import makes of lists, and of rows that may be from before an upgrade. `importModel` has the rest. */
 // @module-tag long
 import { Client, Collection } from "@distri/core"
-import { sendBatch } from "@distri/core/client/bulkEditing"
+import { sendBatch } from "@distri/core/operator/bulkEditing"
 import { DistriNode } from "@distri/node"
 import { assert, it } from "@effect/vitest"
 import { Effect, Layer, Schema } from "effect"

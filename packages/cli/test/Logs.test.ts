@@ -1,6 +1,6 @@
 /** `distri logs`, against nodes in this process. */
 import { Client, CloudNode, Service } from "@distri/core"
-import { gatherFailures } from "@distri/core/client/gatherFailures"
+import { gatherFailures } from "@distri/core/operator/gatherFailures"
 import { DistriNode } from "@distri/node"
 import { assert, it } from "@effect/vitest"
 import { Context, Effect, Exit, Layer, Logger, Schedule, Scope, Stream } from "effect"
@@ -8,7 +8,7 @@ import { RpcGroup } from "effect/rpc"
 import { Readable, Writable } from "node:stream"
 import { long } from "../../harness/tags.ts"
 import { distri } from "../src/Distri.ts"
-import * as Program from "../src/Program.ts"
+import * as Program from "../src/terminal/Program.ts"
 import { commands } from "./inProcess.ts"
 
 class Die extends Service.make("Die") {}

@@ -1,6 +1,6 @@
 import { assert, it, vi } from "@effect/vitest"
 import { displayWidth } from "effect/cli/CliOutput"
-import { table } from "../src/Output.ts"
+import { table } from "../src/terminal/Output.ts"
 
 const cells = ["plain", "é", "e\u0301", "ファイル", "1️⃣", "👩🏽‍💻", "🇩🇪🇫🇷", "\u1112\u1161\u11ab", "a…"]
 const columns = { TEXT: (cell: string) => cell, END: () => "end" }

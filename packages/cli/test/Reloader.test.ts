@@ -1,5 +1,5 @@
 /** The restarts of `distri dev`, with nodes that have no processes. */
-import type { ProcessState } from "@distri/dashboard/Supervisor"
+import type { ProcessState } from "@distri/dashboard/protocol/Supervisor"
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import * as TestClock from "effect/testing/TestClock"

@@ -1,7 +1,7 @@
 /** The commands with which an operator restores a single node, and shrinks a cloud. */
 import { assert, it } from "@effect/vitest"
 import type { Stats } from "@distri/core"
-import { Deployment } from "@distri/core/cloud/Deployment"
+import { Deployment } from "@distri/core/cloud/options/Deployment"
 import * as FolderStorage from "@distri/node/FolderStorage"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"

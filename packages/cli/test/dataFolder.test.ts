@@ -1,7 +1,7 @@
 /** The data of `distri dev`, with nodes in the process of the test. */
 import { CloudNode } from "@distri/core"
-import { Database } from "@distri/core/database/node/Database"
-import { RestartsOften } from "@distri/core/RestartsOften"
+import { Database } from "@distri/database/node/Database"
+import { RestartsOften } from "@distri/rpc/base/RestartsOften"
 import { DistriNode } from "@distri/node"
 import { assert, it } from "@effect/vitest"
 import { Effect, Option, Schedule } from "effect"

@@ -2,7 +2,7 @@ import { DistriNode } from "@distri/node"
 import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as FreePorts from "../../harness/FreePorts.ts"
-import { AddressFlag } from "../src/Connection.ts"
+import { AddressFlag } from "../src/terminal/Connection.ts"
 import { chooseAddresses } from "../src/dev/addresses.ts"
 
 const choose = (nodePort: number, address?: string) =>

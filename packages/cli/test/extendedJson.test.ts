@@ -1,6 +1,6 @@
 import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
-import { parse } from "../src/formats/extendedJson.ts"
+import { parse } from "../src/values/extendedJson.ts"
 
 it.effect("keeps field names with an escape, and those that look like its own encoding", () =>
   Effect.gen(function* () {

@@ -13,7 +13,7 @@ import * as Stream from "effect/Stream"
 import { Console as NodeConsole } from "node:console"
 import { Readable, Writable } from "node:stream"
 import { distri } from "../src/Distri.ts"
-import * as Program from "../src/Program.ts"
+import * as Program from "../src/terminal/Program.ts"
 
 interface Options {
   readonly stdin?: string | Uint8Array

@@ -14,14 +14,14 @@
  * })
  * ```
  */
-import type { Database } from "@distri/core/database/node/Database"
-import type { DbRead } from "@distri/core/functions/DbRead"
-import type { DbWrite } from "@distri/core/functions/DbWrite"
-import { witnessedWrite } from "@distri/core/functions/node/Inspection"
-import type { Steps } from "@distri/core/functions/node/LocalMutations"
+import type { Database } from "@distri/database/node/Database"
+import type { DbRead } from "@distri/functions/DbRead"
+import type { DbWrite } from "@distri/functions/DbWrite"
+import { witnessedWrite } from "@distri/functions/node/Inspection"
+import type { Steps } from "@distri/functions/node/LocalMutations"
 import type * as Effect from "effect/Effect"
-import type { OnlyDb } from "./internal/transact/attempts.ts"
-import { checkpointInWork } from "./internal/transact/checkpoint.ts"
+import type { OnlyDb } from "./transact/attempts.ts"
+import { checkpointInWork } from "./transact/checkpoint.ts"
 
 /**
  * Runs an effect, or a generator function, as a transaction, in a job, an activity, a cron run or a persisted

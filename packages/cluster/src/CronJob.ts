@@ -10,8 +10,8 @@
  *
  * It stores what Effect's `ClusterCron` of the same name stores.
  */
-import * as Options from "@distri/core/Options"
-import { logFailure } from "@distri/core/rpc/databaseFull"
+import * as Options from "@distri/rpc/base/Options"
+import { logFailure } from "@distri/rpc/request/databaseFull"
 import * as Cause from "effect/Cause"
 import * as ClusterCron from "effect/cluster/ClusterCron"
 import type { Sharding } from "effect/cluster/Sharding"
@@ -29,13 +29,13 @@ import {
   type Handler,
   type NeedsOf,
   reserve
-} from "./internal/transact/attempts.ts"
-import { noLimit } from "./internal/entities/cron.ts"
-import { nextTime } from "./internal/entities/cronTimes.ts"
-import { CurrentMessage } from "./internal/entities/entities.ts"
-import { withoutPause } from "./internal/jobs/timing.ts"
-import { textOfCause } from "./internal/storage/envelopes.ts"
-import { retryOf, unwrapped } from "./internal/transact/retries.ts"
+} from "./transact/attempts.ts"
+import { noLimit } from "./entities/cron.ts"
+import { nextTime } from "./entities/cronTimes.ts"
+import { CurrentMessage } from "./entities/entities.ts"
+import { withoutPause } from "./jobs/timing.ts"
+import { textOfCause } from "./storage/envelopes.ts"
+import { retryOf, unwrapped } from "./transact/retries.ts"
 
 /** @category configuration */
 export interface CronJobOptions {

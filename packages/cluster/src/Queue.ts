@@ -16,10 +16,10 @@
  *
  * A queue stores what Effect's `PersistedQueue` of the same name and schema stores.
  */
-import type { DbRead } from "@distri/core/functions/DbRead"
-import type { DbWrite } from "@distri/core/functions/DbWrite"
-import { witnessed, witnessedWrite } from "@distri/core/functions/node/Inspection"
-import * as Options from "@distri/core/Options"
+import type { DbRead } from "@distri/functions/DbRead"
+import type { DbWrite } from "@distri/functions/DbWrite"
+import { witnessed, witnessedWrite } from "@distri/functions/node/Inspection"
+import * as Options from "@distri/rpc/base/Options"
 import * as DateTime from "effect/DateTime"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
@@ -36,7 +36,7 @@ import {
   type Handler,
   type NeedsOf,
   type OnlyDb
-} from "./internal/transact/attempts.ts"
+} from "./transact/attempts.ts"
 import type {
   ConsumeOptions,
   FailedJobInfo,
@@ -46,20 +46,20 @@ import type {
   ScheduleInfo,
   ScheduleOptions,
   ScheduleQuery
-} from "./internal/jobs/options.ts"
-import * as Schedules from "./internal/jobs/schedules.ts"
-import type { InvalidSchedule } from "./ClusterError.ts"
-import { waitsOf } from "./internal/jobs/debounce.ts"
-import * as Pauses from "./internal/jobs/pauses.ts"
-import * as Policy from "./internal/jobs/policy.ts"
-import { offerAnywhere } from "./internal/jobs/offers.ts"
-import * as Withdrawals from "./internal/jobs/withdrawals.ts"
-import { startWorkers, type Options as WorkerOptions } from "./internal/jobs/workers.ts"
-import { priorities } from "./internal/jobs/pure/Lanes.ts"
-import { delayMax } from "./internal/transact/retries.ts"
+} from "./jobs/options.ts"
+import * as Schedules from "./jobs/schedules.ts"
+import type { InvalidSchedule } from "./errors/ClusterError.ts"
+import { waitsOf } from "./jobs/debounce.ts"
+import * as Pauses from "./jobs/pauses.ts"
+import * as Policy from "./jobs/policy.ts"
+import { offerAnywhere } from "./jobs/offers.ts"
+import * as Withdrawals from "./jobs/withdrawals.ts"
+import { startWorkers, type Options as WorkerOptions } from "./jobs/workers.ts"
+import { priorities } from "./jobs/pure/Lanes.ts"
+import { delayMax } from "./transact/retries.ts"
 
 // Not `export type`, which would break `import Rate = Queue.Rate`.
-export * from "./internal/jobs/options.ts"
+export * from "./jobs/options.ts"
 
 /** The further option of `consume`. @category configuration */
 export interface FailureOptions<Value, Body> {

@@ -8,13 +8,13 @@
  * })
  * ```
  */
-import type { Database } from "@distri/core/database/node/Database"
-import type { DbRead } from "@distri/core/functions/DbRead"
-import type { DbWrite } from "@distri/core/functions/DbWrite"
-import { witnessedWrite } from "@distri/core/functions/node/Inspection"
-import type { Bypass, Steps } from "@distri/core/functions/node/LocalMutations"
+import type { Database } from "@distri/database/node/Database"
+import type { DbRead } from "@distri/functions/DbRead"
+import type { DbWrite } from "@distri/functions/DbWrite"
+import { witnessedWrite } from "@distri/functions/node/Inspection"
+import type { Bypass, Steps } from "@distri/functions/node/LocalMutations"
 import type * as Effect from "effect/Effect"
-import { readInWork } from "./internal/transact/read.ts"
+import { readInWork } from "./transact/read.ts"
 
 type OnlyReads<R> = [Extract<R, Bypass | DbWrite>] extends [never]
   ? unknown

@@ -10,18 +10,18 @@
  * })
  * ```
  */
-import type { Database } from "@distri/core/database/node/Database"
-import type { DbRead } from "@distri/core/functions/DbRead"
-import type { DbError, DbWrite } from "@distri/core/functions/DbWrite"
-import { witnessedWrite } from "@distri/core/functions/node/Inspection"
-import type { Bypass, Explained, Seen, Steps } from "@distri/core/functions/node/LocalMutations"
-import * as Options from "@distri/core/Options"
+import type { Database } from "@distri/database/node/Database"
+import type { DbRead } from "@distri/functions/DbRead"
+import type { DbError, DbWrite } from "@distri/functions/DbWrite"
+import { witnessedWrite } from "@distri/functions/node/Inspection"
+import type { Bypass, Explained, Seen, Steps } from "@distri/functions/node/LocalMutations"
+import * as Options from "@distri/rpc/base/Options"
 import type { CursorInvalid } from "@distri/store/command/Refusal"
 import type * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import type { WorkflowEngine } from "effect/workflow/WorkflowEngine"
-import { defaultBlockName } from "./internal/storage/blockNames.ts"
-import { runInWork } from "./internal/transact/work.ts"
+import { defaultBlockName } from "./errors/blockNames.ts"
+import { runInWork } from "./transact/work.ts"
 
 /** @category configuration */
 export interface TransactOptions<Success, Error> {

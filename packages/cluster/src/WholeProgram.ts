@@ -5,7 +5,7 @@
 import { Sharding } from "effect/cluster/Sharding"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
-import { HasNoRunner, withAllWorkers } from "./internal/jobs/runners.ts"
+import { HasNoRunner, withAllWorkers } from "./jobs/runners.ts"
 
 /** For the handlers of a node without a runner. */
 export const layerNoRunner: Layer.Layer<never> = Layer.succeed(HasNoRunner, true)

@@ -1,5 +1,5 @@
 import { CloudNode } from "@distri/core"
-import * as Prometheus from "@distri/core/Prometheus"
+import * as Prometheus from "@distri/features/monitoring/Prometheus"
 import { assert } from "@effect/vitest"
 import { Effect, Layer, Metric } from "effect"
 import { RpcGroup } from "effect/rpc"

@@ -1,6 +1,6 @@
 // @module-tag long
 import { Address, Client, CloudNode, Collection, Database, Service } from "@distri/core"
-import { NodeRequest } from "@distri/core/cloud/NodeRequests"
+import { NodeRequest } from "@distri/features/node/NodeRequests"
 import { assert } from "@effect/vitest"
 import {
   Array,

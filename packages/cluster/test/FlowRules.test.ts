@@ -1,9 +1,9 @@
 /** The pure rules of flow control, against slow and obvious models. */
 import { assert, it } from "@effect/vitest"
 import { Random } from "../../simulation/src/random/Random.ts"
-import * as Contention from "../src/internal/jobs/pure/Contention.ts"
-import { Lanes } from "../src/internal/jobs/pure/Lanes.ts"
-import * as Rate from "../src/internal/jobs/pure/Rate.ts"
+import * as Contention from "../src/jobs/pure/Contention.ts"
+import { Lanes } from "../src/jobs/pure/Lanes.ts"
+import * as Rate from "../src/jobs/pure/Rate.ts"
 
 it.each([1, 2, 3, 4])("[WF96] greedy claims keep all rates, and nearly reach one (%i)", (seed) => {
   const random = new Random(seed, "rates")

@@ -4,7 +4,7 @@ import { Array, Effect, Layer, Schema } from "effect"
 import { simulated } from "../../harness/simulated.ts"
 import { long, onPostgres } from "../../harness/tags.ts"
 import { Queue } from "../src/index.ts"
-import { Leases, open } from "../src/internal/storage/collections.ts"
+import { Leases, open } from "../src/storage/collections.ts"
 import { eventually } from "./cloud.ts"
 import { Flow, makeCloud, nap, summary } from "./runners.ts"
 

@@ -4,8 +4,8 @@ import { Clock, Effect, Exit, Latch, Layer, Schema, Tracer } from "effect"
 import { Activity, DurableDeferred, Workflow } from "effect/workflow"
 import { simulated } from "../../harness/simulated.ts"
 import { long } from "../../harness/tags.ts"
-import { ActiveMax } from "../src/internal/workflows/sweeps.ts"
-import * as Claim from "../src/internal/workflows/pure/Claim.ts"
+import { ActiveMax } from "../src/workflows/sweeps.ts"
+import * as Claim from "../src/workflows/pure/Claim.ts"
 import { eventually } from "./cloud.ts"
 import {
   Flow,

@@ -1,11 +1,11 @@
 /* oxlint-disable no-restricted-globals -- fixed dates */
 /** The pure rules of claims and of schedules, as tables. */
 import { assert, it } from "@effect/vitest"
-import { Lanes } from "../src/internal/jobs/pure/Lanes.ts"
-import * as Occurrence from "../src/internal/jobs/pure/Occurrence.ts"
-import * as Planner from "../src/internal/jobs/pure/Planner.ts"
-import * as Rate from "../src/internal/jobs/pure/Rate.ts"
-import { timesOf } from "../src/internal/jobs/timing.ts"
+import { Lanes } from "../src/jobs/pure/Lanes.ts"
+import * as Occurrence from "../src/jobs/pure/Occurrence.ts"
+import * as Planner from "../src/jobs/pure/Planner.ts"
+import * as Rate from "../src/jobs/pure/Rate.ts"
+import { timesOf } from "../src/jobs/timing.ts"
 
 interface Case {
   /** By lane, the due times of its jobs. It is now 10. */

@@ -7,7 +7,7 @@ import { Rpc } from "effect/rpc"
 import { Activity } from "effect/workflow"
 import { simulated } from "../../harness/simulated.ts"
 import { long } from "../../harness/tags.ts"
-import * as Poison from "../src/internal/leases/pure/Poison.ts"
+import * as Poison from "../src/leases/pure/Poison.ts"
 import { eventually } from "./cloud.ts"
 import {
   describeRun,

@@ -1,13 +1,13 @@
 /** The stop of a runner under `distri dev`. */
 import { CloudNode } from "@distri/core"
-import { Database } from "@distri/core/database/node/Database"
-import { RestartsOften } from "@distri/core/RestartsOften"
+import { Database } from "@distri/database/node/Database"
+import { RestartsOften } from "@distri/rpc/base/RestartsOften"
 import { DistriNode } from "@distri/node"
 import { assert, it } from "@effect/vitest"
 import { Effect, Schedule, Stream } from "effect"
 import { RpcGroup } from "effect/rpc"
 import * as ClusterDistri from "../src/ClusterDistri.ts"
-import { Locks, open } from "../src/internal/storage/collections.ts"
+import { Locks, open } from "../src/storage/collections.ts"
 
 it.live("[DA24] a runner that restarts often releases all its shards in one write", () =>
   Effect.gen(function* () {

@@ -3,7 +3,7 @@ import { assert } from "@effect/vitest"
 import { Clock, DateTime, Effect, Schema } from "effect"
 import { simulated } from "../../harness/simulated.ts"
 import { Queue, transact } from "../src/index.ts"
-import { hashOf } from "../src/internal/storage/envelopes.ts"
+import { hashOf } from "../src/storage/envelopes.ts"
 import { failureOf, Flow, makeCloud, write, written } from "./runners.ts"
 
 class Reminders extends Queue.make("reminders", Schema.String) {}

@@ -3,7 +3,7 @@ import { assert } from "@effect/vitest"
 import { Clock, Effect, Layer, Option, Schema } from "effect"
 import { simulated } from "../../harness/simulated.ts"
 import { Queue, UnrecoverableError } from "../src/index.ts"
-import { Schedules } from "../src/internal/storage/collections.ts"
+import { Schedules } from "../src/storage/collections.ts"
 import { failureOf, summary } from "./runners.ts"
 import { Customers, start, until } from "./withMutations.ts"
 

@@ -6,7 +6,7 @@ import { Clock, Effect, Layer, References } from "effect"
 import { RpcGroup } from "effect/rpc"
 import { ClusterDistri } from "../src/index.ts"
 import { epochMs } from "../../simulation/src/kernel/simClock.ts"
-import { dateOf } from "../src/internal/storage/envelopes.ts"
+import { dateOf } from "../src/storage/envelopes.ts"
 import { Mails } from "./jobs.ts"
 
 const [node, at] = ["n1", 8000]

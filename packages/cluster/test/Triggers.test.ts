@@ -3,7 +3,7 @@ import { Client, CloudNode, Collection, Database, db, Mutation } from "@distri/c
 import { assert } from "@effect/vitest"
 import { Effect, Layer, Schema } from "effect"
 import { RpcGroup } from "effect/rpc"
-import { asUpkeep } from "../../core/src/database/node/internal/triggerGate.ts"
+import { asUpkeep } from "../../database/src/node/triggers/triggerGate.ts"
 import { simulated } from "../../harness/simulated.ts"
 import { ClusterDistri, Queue, transact } from "../src/index.ts"
 import { Platform } from "./cloud.ts"

@@ -1,5 +1,5 @@
 import { CloudNode } from "@distri/core"
-import { Deployment } from "@distri/core/cloud/Deployment"
+import { Deployment } from "@distri/core/cloud/options/Deployment"
 import { assert } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"

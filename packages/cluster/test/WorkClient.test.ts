@@ -1,5 +1,5 @@
 import { Client, CloudNode, Service } from "@distri/core"
-import * as OwnClient from "@distri/core/client/OwnClient"
+import * as OwnClient from "@distri/core/OwnClient"
 import { assert } from "@effect/vitest"
 import { Effect, Layer, Logger } from "effect"
 import { RpcGroup } from "effect/rpc"

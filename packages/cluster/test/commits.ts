@@ -1,6 +1,6 @@
 /** Lets a test lose or delay the commits of a node's blocks. */
 import { Database } from "@distri/core"
-import { Ambiguous } from "@distri/core/log/ReplicatedLog"
+import { Ambiguous } from "@distri/log/protocol/ReplicatedLog"
 import { Effect } from "effect"
 
 export type Commit = Effect.Effect<unknown, unknown>

@@ -2,7 +2,7 @@ import { Database } from "@distri/core"
 import { assert } from "@effect/vitest"
 import { Array, Effect, Exit, Scope } from "effect"
 import { simulated } from "../../harness/simulated.ts"
-import * as GroupCommit from "../src/internal/storage/groupCommit.ts"
+import * as GroupCommit from "../src/storage/groupCommit.ts"
 import { makeCloud, written } from "./runners.ts"
 
 const add = (_id: string) => ({

@@ -2,7 +2,7 @@
 import { Client, Database, ListJobs, SteerJobs } from "@distri/core"
 import { Effect, Schedule, Schema } from "effect"
 import { Queue } from "../src/index.ts"
-import { Jobs } from "../src/internal/storage/collections.ts"
+import { Jobs } from "../src/storage/collections.ts"
 import { eventually } from "./cloud.ts"
 
 export class Mails extends Queue.make("mails", Schema.String, {

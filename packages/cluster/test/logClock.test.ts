@@ -1,5 +1,5 @@
 import { assert, it } from "vitest"
-import { LogClock } from "../src/internal/jobs/logClock.ts"
+import { LogClock } from "../src/jobs/logClock.ts"
 
 /** A node whose log time starts `lagMs` behind its wall clock. */
 const makeNode = (lagMs: number) => {

@@ -2,7 +2,7 @@
 import { Sim } from "@distri/simulation"
 import { Console, Effect } from "effect"
 import { Command, Flag } from "effect/cli"
-import { failCommand, run } from "../../cli/src/Program.ts"
+import { failCommand, run } from "../../cli/src/terminal/Program.ts"
 import { countFlag } from "./flags.ts"
 
 interface Simulation<Bug extends string> {

@@ -4,9 +4,9 @@ import * as SchemaBinary from "effect/encoding/SchemaBinary"
 import { RpcClient, RpcMiddleware } from "effect/rpc"
 import { readFileSync } from "node:fs"
 import { platformUsesOf } from "../../harness/platformUses.ts"
-import { probes } from "../src/cloud/internal/effectProbes.ts"
-import { makeEffectCheck, testedVersion } from "../src/effectCheck.ts"
-import * as Internals from "../src/effectInternals.ts"
+import { probes } from "../src/cloud/effectProbes.ts"
+import { makeEffectCheck, testedVersion } from "@distri/rpc/base/effectCheck"
+import * as Internals from "@distri/rpc/base/effectInternals"
 
 it("[OP4] the installed Effect passes the probes of a node, which a simulation cannot notice", () => {
   assert.deepEqual(platformUsesOf(makeEffectCheck("test", probes)), [])

@@ -1,13 +1,13 @@
 // @module-tag e2e
 import { Client, CloudNode, Service, User } from "@distri/core"
-import { ListCascades, ListMigrations } from "@distri/core/cloud/DataServices"
+import { ListCascades, ListMigrations } from "@distri/features/upgrades/DataServices"
 import { assert, it } from "@effect/vitest"
 import { Context, Duration, Effect, Layer, Schema, Stream } from "effect"
 import { RpcGroup } from "effect/rpc"
 import { openPage, skipIfMissing } from "../../harness/chromium.ts"
 import { long } from "../../harness/tags.ts"
 import { Platform, test } from "../../gateway/test/support.ts"
-import { usageOf } from "../src/internal/overview/usage.ts"
+import { usageOf } from "../src/overview/usage.ts"
 import { accessibilityViolations } from "./accessibility.ts"
 import { Die, markup, send, startDashboard, token } from "./support.ts"
 

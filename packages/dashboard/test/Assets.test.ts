@@ -23,7 +23,7 @@ it("the embedded page is up to date; if not, run pnpm fix", async () => {
     ...assets.map((asset) => `  ${JSON.stringify(asset)},`),
     "]\n"
   ]
-  await expect(module.join("\n")).toMatchFileSnapshot("../src/internal/routes/assets.generated.ts")
+  await expect(module.join("\n")).toMatchFileSnapshot("../src/routes/assets.generated.ts")
 })
 
 const filesIn = (relativeFolder: string, pattern: RegExp) => {

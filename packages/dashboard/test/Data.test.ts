@@ -1,12 +1,12 @@
 /** The routes of the page Data. */
 import { Load } from "@distri/core"
-import { editDocument } from "@distri/core/client/editing"
-import { OperatorName } from "@distri/core/client/operatorName"
+import { editDocument } from "@distri/core/operator/editing"
+import { OperatorName } from "@distri/core/operator/operatorName"
 import { assert, it } from "@effect/vitest"
 import { Effect, Option } from "effect"
 import { long } from "../../harness/tags.ts"
 import { Platform } from "../../gateway/test/support.ts"
-import { isSecret } from "../src/internal/secrets.ts"
+import { isSecret } from "../src/protocol/secrets.ts"
 import { hash, startData, ticket, withHistory } from "./dataSupport.ts"
 import { send } from "./support.ts"
 

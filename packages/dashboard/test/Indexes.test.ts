@@ -5,7 +5,7 @@ import { RpcGroup } from "effect/rpc"
 import { simulated } from "../../harness/simulated.ts"
 import { long } from "../../harness/tags.ts"
 import { Platform } from "../../gateway/test/support.ts"
-import { makeSampler } from "../src/internal/sampler.ts"
+import { makeSampler } from "../src/overview/sampler.ts"
 import { Notes } from "./support.ts"
 
 const seeds = ["127.0.0.1:7401", "127.0.0.1:7402"]

@@ -3,7 +3,7 @@ import { assert } from "@effect/vitest"
 import { Context, Effect, Layer, Schema } from "effect"
 import { RpcGroup } from "effect/rpc"
 import { test } from "../../gateway/test/support.ts"
-import { makeSampler } from "../src/internal/sampler.ts"
+import { makeSampler } from "../src/overview/sampler.ts"
 
 class Me extends User.make("Me", Schema.Struct({ id: Schema.String })) {}
 class Feed extends Query.make("Feed") {}

@@ -1,8 +1,8 @@
 import { type EngineServers, NodeId, type Stats } from "@distri/core"
 import { assert, it } from "@effect/vitest"
-import type { Work } from "../src/internal/api.ts"
-import type { Reply } from "../src/internal/overview/nodes.ts"
-import { type State, step } from "../src/internal/overview/overview.ts"
+import type { Work } from "../src/protocol/api.ts"
+import type { Reply } from "../src/overview/nodes.ts"
+import { type State, step } from "../src/overview/overview.ts"
 import { summaryOf } from "./runner.ts"
 
 /** How the nodes a, b and c differ from a healthy cloud that a leads. `null` is no reply. */

@@ -4,7 +4,7 @@ import { Effect, Exit, Fiber, Latch, Scope, Stream } from "effect"
 import { simulated } from "../../harness/simulated.ts"
 import { long } from "../../harness/tags.ts"
 import { Platform, test } from "../../gateway/test/support.ts"
-import { makeSampler } from "../src/internal/sampler.ts"
+import { makeSampler } from "../src/overview/sampler.ts"
 import { Die, Echo, Notes, Reject, send, startDashboard, startNode, token } from "./support.ts"
 
 long(test)(

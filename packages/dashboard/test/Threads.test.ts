@@ -1,10 +1,10 @@
 import { CloudNode } from "@distri/core"
-import { ThreadStats } from "@distri/core/threads/ThreadStats"
+import { ThreadStats } from "@distri/rpc/threads/ThreadStats"
 import { assert } from "@effect/vitest"
 import { Context } from "effect"
 import { test } from "../../gateway/test/support.ts"
 import { startBusyWorker } from "../../harness/busyThreads.ts"
-import { makeSampler } from "../src/internal/sampler.ts"
+import { makeSampler } from "../src/overview/sampler.ts"
 import { markup, startNodeWith } from "./support.ts"
 
 test("[TH13] lists the thread pools, and asks only the nodes that have some", function* () {

@@ -1,1 +1,1 @@
-export * from "@distri/cli/Program"
+export * from "@distri/cli/terminal/Program"

@@ -8,7 +8,7 @@ import { checkSeed } from "@distri/simulation/app/check"
 import { assert, it } from "@effect/vitest"
 import { Effect, Schema } from "effect"
 import { DurableDeferred, Workflow } from "effect/workflow"
-import { ControlsView } from "../../cluster/src/internal/jobs/controlsView.ts"
+import { ControlsView } from "../../cluster/src/jobs/controlsView.ts"
 
 const { String: Text, Struct } = Schema
 

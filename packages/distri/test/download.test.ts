@@ -1,14 +1,14 @@
 // @module-tag long
 import { assert, it } from "@effect/vitest"
-import { measureDownload } from "../../benchmarks/src/download.ts"
+import { measureDownload } from "../../../bench/src/download.ts"
 
 /** What only a node runs. */
 const ofNode =
   /store\/src\/(apply|snapshot|advice|tree)\/|raft\/src\/|core\/src\/(database\/node\/|functions\/(path|queries|mutations|live)\/|rpc\/Server|log\/\w+\/)|effect\/dist\/persistence\//
 /** The database's client, which checks filters and updates, and keeps the results of live queries. */
-const ofDatabase = /store\/src\/(query|filter|update)\/|core\/src\/client\/internal\/remote/
+const ofDatabase = /store\/src\/(query|filter|update)\/|core\/src\/client\/database\/remote/
 
-// If a page has grown, `node packages/benchmarks/src/download.ts PAGE` lists its modules.
+// If a page has grown, `node bench/src/download.ts PAGE` lists its modules.
 it.each([
   { page: "hooks", kilobytesMax: 153, hasDatabase: false },
   { page: "promises", kilobytesMax: 159, hasDatabase: false },

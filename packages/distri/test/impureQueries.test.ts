@@ -31,7 +31,7 @@ import { types } from "node:util"
 import { Base, startClient } from "../../harness/cloud.ts"
 import { simulated } from "../../harness/simulated.ts"
 import { long } from "../../harness/tags.ts"
-import { warnOfImpureQueries } from "../../node/src/internal/impureQueries.ts"
+import { warnOfImpureQueries } from "../../node/src/impureQueries.ts"
 
 const causes: ReadonlyArray<readonly [cause: string, call: (clock: Clock.Clock) => unknown]> = [
   ["Date.now()", () => Date.now()],

@@ -3,17 +3,17 @@ import { join } from "node:path"
 import plugin from "../../../scripts/lintRules.ts"
 
 it.each([
-  ["no-upward-import", "database/node/A.ts", "../caller/internal/b.ts", true],
-  ["no-upward-import", "database/caller/internal/a.ts", "../../node/B.ts", false],
-  ["no-upward-import", "database/protocol/A.ts", "../collection/B.ts", false],
-  ["no-upward-import", "database/node/A.ts", "../B.ts", false],
-  ["no-upward-import", "log/raft/A.ts", "../../database/protocol/B.ts", false],
-  ["no-node-side-import", "client/A.ts", "../database/caller/B.ts", true],
-  ["no-node-side-import", "client/A.ts", "../database/node/B.ts", false],
-  ["no-node-side-import", "client/A.ts", "@distri/core/database/Database", false]
+  ["no-upward-import", "database/src/node/A.ts", "../caller/b.ts", true],
+  ["no-upward-import", "database/src/A.ts", "@distri/log/protocol/B", true],
+  ["no-upward-import", "rpc/src/A.ts", "@distri/store/B", true],
+  ["no-upward-import", "log/src/A.ts", "@distri/database/protocol/B", false],
+  ["no-upward-import", "log/src/A.ts", "../../database/src/B.ts", false],
+  ["no-upward-import", "core/src/A.ts", "@distri/node", false],
+  ["no-node-side-import", "core/src/client/A.ts", "@distri/database/caller/B", true],
+  ["no-node-side-import", "core/src/client/A.ts", "@distri/database/node/B", false]
 ] as const)("%s: %s may import %s: %s", (rule, file, value, expected) => {
   let isAllowed = true
-  const filename = join(import.meta.dirname, "../../core/src", file)
+  const filename = join(import.meta.dirname, "../..", file)
   plugin.rules[rule]
     .create({ filename, report: () => (isAllowed = false) })
     .ImportDeclaration({ source: { value } })

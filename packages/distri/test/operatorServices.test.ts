@@ -9,7 +9,7 @@ import {
   Query,
   User
 } from "@distri/core"
-import type { Callers } from "@distri/core/rpc/Access"
+import type { Callers } from "@distri/rpc/request/Access"
 import { checkSeed } from "@distri/simulation/app/check"
 import { assert, it } from "@effect/vitest"
 import { Effect, Layer, Schema } from "effect"

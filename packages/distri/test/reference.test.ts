@@ -1,12 +1,13 @@
 /** Keeps the lists of docs/reference/options.md and docs/reference/errors.md complete. */
-import { Mutation, Query, Service } from "@distri/core"
 import { assert, it } from "@effect/vitest"
 import * as Result from "effect/Result"
 import { globSync, readFileSync } from "node:fs"
 import { join } from "node:path"
-import * as ClientOptions from "../../core/src/client/internal/clientOptions.ts"
-import { findInNodeOptions } from "../../core/src/cloud/internal/nodeOptions.ts"
-import * as GatewaySettings from "../../gateway/src/internal/settings.ts"
+import { Mutation, Query, Service } from "@distri/core"
+import * as ClientOptions from "../../core/src/client/clientOptions.ts"
+import { checkCallOptions, checkSendOptions } from "../../rpc/src/calls/CallOptions.ts"
+import { findInNodeOptions } from "../../core/src/cloud/options/nodeOptions.ts"
+import * as GatewaySettings from "../../gateway/src/settings.ts"
 
 /** Returns or throws what is wrong with the options. */
 type Check = (options: never) => unknown
@@ -21,7 +22,7 @@ it.each<[string, Array<Check>, Array<string>]>([
   ["A node", [findInNodeOptions], ["Requests on a node", "The size of the database"]],
   ["A client", [ClientOptions.checkLayerOptions], []],
   ["A service, query or mutation", definitions, []],
-  ["A call", [ClientOptions.checkCallOptions, ClientOptions.checkSendOptions], []],
+  ["A call", [checkCallOptions, checkSendOptions], []],
   ["The gateway", [GatewaySettings.checkOptions], ["The gateway"]]
 ])("the reference lists the options that are checked, and no others: %s", (place, checks, limits) =>
   assert.sameMembers(

@@ -11,8 +11,8 @@ import {
   Service,
   Topic
 } from "@distri/core"
-import { callSitesOf, placeOf } from "@distri/core/callSites"
-import * as DroppedWrites from "@distri/core/functions/DroppedWrites"
+import { callSitesOf, placeOf } from "@distri/rpc/base/callSites"
+import * as DroppedWrites from "@distri/functions/DroppedWrites"
 import { DistriNode } from "@distri/node"
 import { TestCloud } from "@distri/simulation"
 import { assert, it } from "@effect/vitest"

@@ -10,9 +10,9 @@ import {
   PersistenceDistri,
   type Service
 } from "@distri/core"
-import * as CompactCodec from "@distri/core/rpc/codec/CompactCodec"
-import { withIsoDates } from "@distri/core/rpc/codec/isoDates"
-import { jsonText } from "@distri/core/rpc/codec/jsonText"
+import * as CompactCodec from "@distri/rpc/codec/binary/CompactCodec"
+import { withIsoDates } from "@distri/rpc/codec/json/isoDates"
+import { jsonText } from "@distri/rpc/codec/json/jsonText"
 import { Gateway } from "@distri/gateway"
 import * as GatewayClient from "@distri/gateway/GatewayClient"
 import { assert, it } from "@effect/vitest"

@@ -1,9 +1,9 @@
 /** What the option `accounts` needs of a library that has the routes of a login, such as `distri/better-auth`. */
-import type { Client } from "@distri/core/client/Client"
-import type { Any as UserType } from "@distri/core/rpc/User"
+import type { Client } from "@distri/core/Client"
+import type { Any as UserType } from "@distri/rpc/service/User"
 import type * as Effect from "effect/Effect"
 import type { Credentials, User } from "./GatewayOptions.ts"
-import type { CloudError } from "./internal/http/problem.ts"
+import type { CloudError } from "./http/problem.ts"
 
 /** @category models */
 export interface Accounts<U extends User = User> {

@@ -1,5 +1,5 @@
 /** Provides the ordinary `Client` in a browser, over a WebSocket to a gateway. */
-import { Client } from "@distri/core/client/Client"
+import { Client } from "@distri/core/Client"
 import type * as Layer from "effect/Layer"
 import { connect, type Options } from "./GatewayTransport.ts"
 

@@ -1,6 +1,6 @@
 /** The options of `Gateway.layer`: what it exposes, to which users, and within which limits. */
-import type * as Collection from "@distri/core/database/collection/Collection"
-import type { Any as UserType } from "@distri/core/rpc/User"
+import type * as Collection from "@distri/database/collection/Collection"
+import type { Any as UserType } from "@distri/rpc/service/User"
 import type * as Duration from "effect/Duration"
 import type * as Effect from "effect/Effect"
 import type * as Layer from "effect/Layer"

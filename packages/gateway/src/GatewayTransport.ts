@@ -1,19 +1,19 @@
 /** Connects a client to a gateway, over a WebSocket. Runs in browsers. */
-import { Claimant, Interceptor } from "@distri/core/client/Interceptor"
-import * as FramedSocket from "@distri/core/transport/FramedSocket"
-import { DialFailed, Transport } from "@distri/core/transport/Transport"
-import * as TransportLimits from "@distri/core/transport/TransportLimits"
+import { Claimant, Interceptor } from "@distri/rpc/calls/Interceptor"
+import * as FramedSocket from "@distri/rpc/transport/FramedSocket"
+import { DialFailed, Transport } from "@distri/rpc/transport/Transport"
+import * as TransportLimits from "@distri/rpc/transport/TransportLimits"
 import * as Cause from "effect/Cause"
 import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
 import * as FiberSet from "effect/FiberSet"
 import { constTrue } from "effect/Function"
 import * as Layer from "effect/Layer"
-import { intercept } from "./internal/page/intercept.ts"
-import { Session, type Socket } from "./internal/page/Session.ts"
-import * as Wire from "./internal/websocket/wire.ts"
+import { intercept } from "./page/intercept.ts"
+import { Session, type Socket } from "./page/Session.ts"
+import * as Wire from "./websocket/wire.ts"
 
-export { Outbox } from "./internal/page/Outbox.ts"
+export { Outbox } from "./page/Outbox.ts"
 export { Session }
 
 /** @category models */

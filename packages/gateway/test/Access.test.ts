@@ -1,5 +1,5 @@
 import { Execute } from "@distri/core"
-import { Reserve } from "@distri/core/database/protocol/WriteServices"
+import { Reserve } from "@distri/database/protocol/WriteServices"
 import { assert } from "@effect/vitest"
 import { Cause, Effect, Option, Result, Stream } from "effect"
 import { constTrue } from "effect/Function"

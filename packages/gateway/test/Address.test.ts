@@ -6,7 +6,7 @@ import { HttpRouter, HttpServerResponse } from "effect/http"
 import { RpcClient, RpcGroup } from "effect/rpc"
 import { TrustProxy } from "../src/Http.ts"
 import { Gateway, type GatewayOptions } from "../src/index.ts"
-import { makeFinder } from "../src/internal/http/visitors.ts"
+import { makeFinder } from "../src/http/visitors.ts"
 import { startGateway, test, testBoth } from "./support.ts"
 
 const limit = { calls: 1, per: "1 hour", by: "address" } as const

@@ -1,10 +1,10 @@
-import { Overloaded } from "@distri/core/rpc/RpcError"
+import { Overloaded } from "@distri/rpc/request/RpcError"
 import { assert, it } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
 import { once } from "node:events"
 import { long } from "../../harness/tags.ts"
-import { toProblem } from "../src/internal/http/problem.ts"
-import { UnsentResponses } from "../src/internal/http/resources.ts"
+import { toProblem } from "../src/http/problem.ts"
+import { UnsentResponses } from "../src/http/resources.ts"
 import { bearer, byToken, eventually, Notes, poll, start, test, testBoth } from "./support.ts"
 
 const notes = "/collections/notes"

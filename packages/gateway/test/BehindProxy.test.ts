@@ -5,7 +5,7 @@ import * as HttpRouter from "effect/http/HttpRouter"
 import * as HttpServerResponse from "effect/http/HttpServerResponse"
 import { once } from "node:events"
 import * as GatewayClient from "../src/GatewayClient.ts"
-import { localTarget } from "../src/internal/http/deployment.ts"
+import { localTarget } from "../src/http/deployment.ts"
 import { Inspect, poll, start, startGateway, startNode, test } from "./support.ts"
 
 const upgrade = { connection: "upgrade", upgrade: "websocket" }

@@ -5,8 +5,8 @@ import { generateKeyPairSync } from "node:crypto"
 import { once } from "node:events"
 import { Socket } from "node:net"
 import * as tls from "node:tls"
-import * as Certificate from "../../node/src/internal/certificate.ts"
-import { Connections, openFilesMax } from "../src/internal/http/connections.ts"
+import * as Certificate from "../../node/src/certificate.ts"
+import { Connections, openFilesMax } from "../src/http/connections.ts"
 import { eventually, Hold, start, startGateway, startNode, test } from "./support.ts"
 
 const head = (line: string) => `${line} HTTP/1.1\r\nhost: localhost\r\n\r\n`

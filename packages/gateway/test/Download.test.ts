@@ -1,13 +1,13 @@
 import { Client, CloudNode, StoredFile } from "@distri/core"
-import * as Stats from "@distri/core/cloud/Stats"
-import { MemoryBucket } from "@distri/core/storage/MemoryBucket"
-import { StandIn, Storage } from "@distri/core/storage/Storage"
+import * as Stats from "@distri/features/monitoring/Stats"
+import { MemoryBucket } from "@distri/database/protocol/storage/MemoryBucket"
+import { StandIn, Storage } from "@distri/database/protocol/storage/Storage"
 import { assert } from "@effect/vitest"
 import { Cause, Context, Effect, Layer, Schema } from "effect"
 import { Albums, Api, handlers } from "../../harness/albums.ts"
 import { long } from "../../harness/tags.ts"
 import { Gateway } from "../src/index.ts"
-import { isDownload } from "../src/internal/routes/storedFile.ts"
+import { isDownload } from "../src/routes/storedFile.ts"
 import { byToken, startGateway, startNode, test, testBoth } from "./support.ts"
 
 const ada = { cookie: "user=ada" }

@@ -11,7 +11,7 @@ import {
   Service,
   User
 } from "@distri/core"
-import { LiveService, type Subscribe } from "@distri/core/functions/protocol/LiveService"
+import { LiveService, type Subscribe } from "@distri/functions/protocol/LiveService"
 import { assert } from "@effect/vitest"
 import { Context, Effect, Layer, Option, Queue, Result, Schema, Stream } from "effect"
 import * as RpcGroup from "effect/rpc/RpcGroup"

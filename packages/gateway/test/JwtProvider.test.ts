@@ -4,7 +4,7 @@ import { FetchHttpClient } from "effect/http"
 import { TestClock } from "effect/testing"
 import { generateKeyPairSync, type KeyPairKeyObjectResult, sign } from "node:crypto"
 import { long } from "../../harness/tags.ts"
-import { LoginUnavailable } from "../src/internal/auth.ts"
+import { LoginUnavailable } from "../src/auth.ts"
 import * as Jwt from "../src/Jwt.ts"
 import { bearer, eventually, Notes, start, test } from "./support.ts"
 

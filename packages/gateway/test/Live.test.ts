@@ -11,7 +11,7 @@ import {
   type Service,
   User
 } from "@distri/core"
-import { LiveService } from "@distri/core/functions/protocol/LiveService"
+import { LiveService } from "@distri/functions/protocol/LiveService"
 import { assert } from "@effect/vitest"
 import { Context, Effect, Latch, Layer, Option, Result, Schema, Stream } from "effect"
 import * as RpcGroup from "effect/rpc/RpcGroup"

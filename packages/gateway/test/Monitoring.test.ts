@@ -1,5 +1,5 @@
 import { Client, CloudNode } from "@distri/core"
-import { Disk } from "@distri/core/log/storage/Disk"
+import { Disk } from "@distri/log/storage/Disk"
 import { assert } from "@effect/vitest"
 import { Clock, Context, Effect, Exit, Latch, Layer, Option, Scope, Tracer } from "effect"
 import { RpcGroup } from "effect/rpc"
@@ -8,7 +8,7 @@ import { simulated } from "../../harness/simulated.ts"
 import { long } from "../../harness/tags.ts"
 import { DiskImage } from "../../simulation/src/disk/DiskImage.ts"
 import * as SimDisk from "../../simulation/src/disk/SimDisk.ts"
-import { healthChecks } from "../src/internal/routes/health.ts"
+import { healthChecks } from "../src/routes/health.ts"
 import { byToken, Platform, poll, start, startGateway, test } from "./support.ts"
 
 long(simulated)(

@@ -1,8 +1,8 @@
-import * as Service from "@distri/core/rpc/Service"
-import * as Query from "@distri/core/functions/Query"
+import * as Service from "@distri/rpc/service/Service"
+import * as Query from "@distri/functions/Query"
 import { assert, it } from "@effect/vitest"
 import { Effect, Schema } from "effect"
-import { emptyObject, payloadDecoder, urlDecoder } from "../src/internal/routes/payload.ts"
+import { emptyObject, payloadDecoder, urlDecoder } from "../src/routes/payload.ts"
 
 const payload = Schema.Struct({ text: Schema.String, count: Schema.Number })
 const decode = payloadDecoder(Service.make("Count", { payload }))

@@ -1,8 +1,8 @@
-import type { Identity } from "@distri/core/rpc/Access"
+import type { Identity } from "@distri/rpc/request/Access"
 import { assert } from "@effect/vitest"
 import { Clock, Effect } from "effect"
 import { simulated } from "../../harness/simulated.ts"
-import * as Probes from "../src/internal/websocket/probes.ts"
+import * as Probes from "../src/websocket/probes.ts"
 
 simulated("[FN49] the probes of quiet pages run in rounds, and a sync after a call at once", () =>
   Effect.gen(function* () {

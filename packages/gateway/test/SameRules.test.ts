@@ -1,8 +1,8 @@
 /** HTTP and the WebSocket, in front of a collection whose stored documents have more fields than its schema. */
 import { Collection } from "@distri/core"
-import { Preview } from "@distri/core/database/protocol/WriteServices"
-import { LiveQuery } from "@distri/core/database/protocol/QueryServices"
-import { Watch } from "@distri/core/database/protocol/WatchService"
+import { Preview } from "@distri/database/protocol/WriteServices"
+import { LiveQuery } from "@distri/database/protocol/QueryServices"
+import { Watch } from "@distri/database/protocol/WatchService"
 import { assert } from "@effect/vitest"
 import { Effect, Option, Schema } from "effect"
 import { long } from "../../harness/tags.ts"

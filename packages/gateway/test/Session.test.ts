@@ -2,7 +2,7 @@
 import { assert, it } from "@effect/vitest"
 import { Effect, Fiber, Latch } from "effect"
 import { constVoid } from "effect/Function"
-import { Session } from "../src/internal/page/Session.ts"
+import { Session } from "../src/page/Session.ts"
 
 it.effect("[UI5] a session that is over takes no token of the next user", () =>
   Effect.gen(function* () {

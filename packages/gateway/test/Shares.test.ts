@@ -6,9 +6,9 @@ import { RpcGroup } from "effect/rpc"
 import { simulated } from "../../harness/simulated.ts"
 import { long } from "../../harness/tags.ts"
 import { Gateway, type GatewayOptions } from "../src/index.ts"
-import * as Auth from "../src/internal/auth.ts"
-import { Login } from "../src/internal/websocket/login.ts"
-import * as Wire from "../src/internal/websocket/wire.ts"
+import * as Auth from "../src/auth.ts"
+import { Login } from "../src/websocket/login.ts"
+import * as Wire from "../src/websocket/wire.ts"
 import { bearer, byToken, Platform } from "./support.ts"
 
 const { Int, String: Text, Uint8Array: Bytes } = Schema

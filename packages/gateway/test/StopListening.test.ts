@@ -3,7 +3,7 @@ import { Effect } from "effect"
 import { once } from "node:events"
 import * as http from "node:http"
 import * as net from "node:net"
-import { stopListening } from "../src/internal/http/stop.ts"
+import { stopListening } from "../src/http/stop.ts"
 
 it("[GW9] a port that closes first accepts what has come during a long turn of the event loop", async () => {
   const server = http.createServer().listen(0, "127.0.0.1")

@@ -1,7 +1,7 @@
 import { assert } from "@effect/vitest"
 import { Duration, Effect } from "effect"
 import { simulated } from "../../harness/simulated.ts"
-import * as Subscribing from "../src/internal/websocket/subscribing.ts"
+import * as Subscribing from "../src/websocket/subscribing.ts"
 
 simulated("[FA28] a user's thousands of subscriptions wait only while others are active", () =>
   Effect.gen(function* () {

@@ -1,7 +1,7 @@
 import { Collection } from "@distri/core"
 import { assert, it } from "@effect/vitest"
 import { Effect, Schema } from "effect"
-import * as Rules from "../src/internal/collections/rules.ts"
+import * as Rules from "../src/collections/rules.ts"
 
 it.effect("[DB64] a request that orders by a number in text is the caller's mistake", () =>
   Effect.gen(function* () {

@@ -6,8 +6,8 @@ import { RpcGroup } from "effect/rpc"
 import { once } from "node:events"
 import { long } from "../../harness/tags.ts"
 import { Gateway } from "../src/index.ts"
-import { Form } from "../src/internal/http/form.ts"
-import { headersOf } from "../src/internal/routes/download.ts"
+import { Form } from "../src/http/form.ts"
+import { headersOf } from "../src/routes/download.ts"
 import { bearer, byToken, eventually, SoldOut, startGateway, test, testBoth } from "./support.ts"
 
 const bytesMax = 2_500_000

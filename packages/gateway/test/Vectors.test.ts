@@ -1,9 +1,9 @@
 import { Collection, Service, Vector } from "@distri/core"
 import { assert, it } from "@effect/vitest"
 import { Effect, Schema } from "effect"
-import * as Rules from "../src/internal/collections/rules.ts"
-import * as DocumentJson from "../src/internal/routes/documentJson.ts"
-import { payloadDecoder } from "../src/internal/routes/payload.ts"
+import * as Rules from "../src/collections/rules.ts"
+import * as DocumentJson from "../src/routes/documentJson.ts"
+import { payloadDecoder } from "../src/routes/payload.ts"
 
 const numbers = [0.1, -0.2, 0.3]
 const vector = Vector.from(numbers)

@@ -1,7 +1,7 @@
 import { assert } from "@effect/vitest"
 import { Clock, Effect, Fiber } from "effect"
 import { simulated } from "../../harness/simulated.ts"
-import * as Heartbeats from "../src/internal/websocket/heartbeats.ts"
+import * as Heartbeats from "../src/websocket/heartbeats.ts"
 
 simulated("WebSockets get a heartbeat every 2 s, in groups, while they are served", () =>
   Effect.gen(function* () {

@@ -4,15 +4,11 @@ import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import type { Restored } from "@distri/raft/Restored"
-import { encodeIdentity } from "../../core/src/log/storage/pure/Identity.ts"
-import { writeMarker, magicNumbers } from "../../core/src/log/storage/pure/FormatMarker.ts"
-import { Disk } from "../../core/src/log/storage/Disk.ts"
-import * as DiskStorage from "../../core/src/log/storage/DiskStorage.ts"
-import {
-  ForeignFolder,
-  LogDamaged,
-  NewerFormat
-} from "../../core/src/log/storage/StorageOpenError.ts"
+import { encodeIdentity } from "../../log/src/storage/pure/Identity.ts"
+import { writeMarker, magicNumbers } from "../../log/src/storage/pure/FormatMarker.ts"
+import { Disk } from "../../log/src/storage/Disk.ts"
+import * as DiskStorage from "../../log/src/storage/DiskStorage.ts"
+import { ForeignFolder, LogDamaged, NewerFormat } from "../../log/src/storage/StorageOpenError.ts"
 import { appending, batch, entry, foundedBy, hardState, metaOf, type Storage } from "./batches.ts"
 import { content, logId, readAll, storageContract, takeSnapshot } from "./LogStorageContract.ts"
 

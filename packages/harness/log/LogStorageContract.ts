@@ -4,7 +4,7 @@ import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
-import { Corrupt, LogId, Unavailable } from "../../core/src/log/ReplicatedLog.ts"
+import { Corrupt, LogId, Unavailable } from "../../log/src/protocol/ReplicatedLog.ts"
 import {
   appending,
   batch,

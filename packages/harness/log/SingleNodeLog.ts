@@ -13,7 +13,7 @@ import * as Latch from "effect/Latch"
 import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
-import { invariant } from "../../core/src/invariant.ts"
+import { invariant } from "../../rpc/src/base/invariant.ts"
 import {
   type ClusterId,
   Compacted,
@@ -27,9 +27,9 @@ import {
   type SnapshotRef,
   TooLarge,
   Unavailable
-} from "../../core/src/log/ReplicatedLog.ts"
-import { chunksFrom } from "../../core/src/log/storage/MemoryStorage.ts"
-import { Overloaded } from "../../core/src/rpc/RpcError.ts"
+} from "../../log/src/protocol/ReplicatedLog.ts"
+import { chunksFrom } from "../../log/src/storage/MemoryStorage.ts"
+import { Overloaded } from "../../rpc/src/request/RpcError.ts"
 
 /**
  * @category configuration

@@ -6,7 +6,7 @@ import { withVoters } from "@distri/raft/membership/Configuration"
 import type { Batch } from "@distri/raft/Output"
 import { bootstrapState, type Restored } from "@distri/raft/Restored"
 import type { SnapshotMeta } from "@distri/raft/SnapshotMeta"
-import type { LogStorage, StoredSnapshot } from "../../core/src/log/storage/LogStorage.ts"
+import type { LogStorage, StoredSnapshot } from "../../log/src/storage/LogStorage.ts"
 
 export type Storage = LogStorage["Service"]
 

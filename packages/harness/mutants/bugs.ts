@@ -117,33 +117,37 @@ export const raftBugs = {
 export const shellBugs = {
   /** Does not read the vote back after a restart. */
   forgetVoteOnRestart: bug("RA8", [
-    "simulation/src/consensus/Disk.ts",
+    "simulation/test/consensus/Disk.ts",
     "hardState: this.hardState",
     "hardState: { ...this.hardState, vote: undefined }"
   ]),
   /** A node that lost its disk comes back under its old id. */
   memoryKeepsId: bug(
     "RA4",
-    ["simulation/src/consensus/Process.ts", "this.incarnation++", ""],
-    ["simulation/src/consensus/Process.ts", "makeDisk(undefined)", "makeDisk(cloud.bootstrapState)"]
+    ["simulation/test/consensus/Process.ts", "this.incarnation++", ""],
+    [
+      "simulation/test/consensus/Process.ts",
+      "makeDisk(undefined)",
+      "makeDisk(cloud.bootstrapState)"
+    ]
   ),
   /** Sends messages before the write that they depend on is synced. */
   answerBeforeSync: bug(
     "RA11",
     [
-      "simulation/src/consensus/process/Writer.ts",
+      "simulation/test/consensus/process/Writer.ts",
       "return this.process.sendAll(batch.afterPersist)",
       "return true"
     ],
     [
-      "simulation/src/consensus/process/Writer.ts",
+      "simulation/test/consensus/process/Writer.ts",
       "this.lastWrittenBatch = batch.batch",
       "this.lastWrittenBatch = batch.batch; if (!this.process.sendAll(batch.afterPersist)) return"
     ]
   ),
   /** Reports `Persisted` when the batch is written, not when it is synced. */
   persistedBeforeSync: bug("RA9", [
-    "simulation/src/consensus/process/Writer.ts",
+    "simulation/test/consensus/process/Writer.ts",
     "!batch.mustSync && areEarlierConfirmed",
     "true"
   ]),
@@ -151,24 +155,24 @@ export const shellBugs = {
   catchUpMissedTicks: bug(
     "RA18",
     [
-      "simulation/src/consensus/Process.ts",
+      "simulation/test/consensus/Process.ts",
       "for (const task of bufferedTasks)",
       'for (let tick = 0; tick < missedTicks; tick++) this.step({ _tag: "Ticked" }); for (const task of bufferedTasks)'
     ],
-    ["simulation/src/consensus/Process.ts", "missedTicks > 0", "false"]
+    ["simulation/test/consensus/Process.ts", "missedTicks > 0", "false"]
   ),
   /** Writes the entries of a batch without truncating the log first. */
   losesTruncation: bug("RA3", [
-    "simulation/src/consensus/Disk.ts",
+    "simulation/test/consensus/Disk.ts",
     "batch.truncateFrom !== undefined",
     "false"
   ]),
   /** Recovery keeps a partly written batch, with the first half of its entries. */
   acceptTornBatch: bug(
     "RA16",
-    ["simulation/src/consensus/Disk.ts", "{ keepRatio }", "{ keepRatio, isTorn }"],
+    ["simulation/test/consensus/Disk.ts", "{ keepRatio }", "{ keepRatio, isTorn }"],
     [
-      "simulation/src/consensus/Disk.ts",
+      "simulation/test/consensus/Disk.ts",
       "this.unsyncedBatches.slice(0, survivorCount)",
       `this.unsyncedBatches.slice(0, survivorCount)
         const torn = isTorn && this.unsyncedBatches[survivorCount]
@@ -177,7 +181,7 @@ export const shellBugs = {
   ),
   /** Acknowledges a command as soon as the leader has appended it. */
   acknowledgeBeforeCommit: bug("RA12", [
-    "simulation/src/consensus/process/Requests.ts",
+    "simulation/test/consensus/process/Requests.ts",
     "write: AppendedWrite): void {",
     'write: AppendedWrite): void { return write.request.sendReply({ _tag: "Done", result: 1, index })'
   ]),
@@ -185,19 +189,19 @@ export const shellBugs = {
   snapshotWithoutSessions: bug(
     "RA14",
     [
-      "simulation/src/consensus/process/Applier.ts",
+      "simulation/test/consensus/process/Applier.ts",
       "import type { SnapshotData }",
       "import { emptySnapshotData }"
     ],
     [
-      "simulation/src/consensus/process/Applier.ts",
+      "simulation/test/consensus/process/Applier.ts",
       "process.stateMachine.snapshot()",
       "{ ...process.stateMachine.snapshot(), sessions: emptySnapshotData(0).sessions }"
     ]
   ),
   /** Serves a read without waiting until its read index is applied. */
   readBeforeApplied: bug("RA12", [
-    "simulation/src/consensus/process/Requests.ts",
+    "simulation/test/consensus/process/Requests.ts",
     "index <= stateMachine.appliedIndex",
     "true"
   ])
@@ -207,19 +211,19 @@ export const shellBugs = {
 export const nodeBugs = {
   /** Reports a batch of entries as durable before it is written. */
   acknowledgeBeforeSync: bug("RL2", [
-    "core/src/log/raft/internal/groupCommit.ts",
+    "log/src/raft/groupCommit.ts",
     "andThen(write, acknowledge)",
     "andThen(acknowledge, write)"
   ]),
   /** Skips deduplication, so that a retried write is applied again. */
   skipSessions: bug("ST7", [
-    "core/src/database/node/internal/replica.ts",
+    "database/src/node/replica/replica.ts",
     "supported.push({ index, time, command })",
     'supported.push({ index, time, command: { ...command, sender: { _tag: "System" } } })'
   ]),
   /** Validates only the reads by id of a transaction, so that phantoms go unnoticed. */
   skipRangeChecks: bug("WR8", [
-    "core/src/database/node/internal/replica.ts",
+    "database/src/node/replica/replica.ts",
     "else decodedCommands.delete(data)",
     `else decodedCommands.delete(data)
         const { operation } = command
@@ -228,20 +232,20 @@ export const nodeBugs = {
   ]),
   /** Serves a linearizable read from local state, without asking the leader for its commit index. */
   readLocally: bug("RL5", [
-    "core/src/database/node/internal/readConsistency.ts",
+    "database/src/node/replica/readConsistency.ts",
     '"linearizable") return undefined',
     '"linearizable") return state'
   ]),
   /** Lets a read join a ReadIndex round that has already started. */
   joinRunningRound: bug("RL5", [
-    "core/src/log/raft/internal/readIndex.ts",
+    "log/src/raft/readIndex.ts",
     "this.#queuedReads.add(read)",
     `if (this.#runningReads.size === 0) this.#queuedReads.add(read)
         else this.#runningReads.add(Object.assign(read, { minToken: this.#lastToken }))`
   ]),
   /** Adopts the states that it has computed as the leader of an earlier term. */
   adoptAfterNewTerm: bug("FN61", [
-    "core/src/database/node/internal/speculation.ts",
+    "database/src/node/replica/speculation.ts",
     "this.#branch.tail !== this.#options.tail()",
     "this.#options.tail() !== undefined && this.#branch.tail !== this.#options.tail()"
   ]),
@@ -249,20 +253,20 @@ export const nodeBugs = {
   readUncommitted: bug(
     "FN61",
     [
-      "core/src/database/node/internal/speculation.ts",
+      "database/src/node/replica/speculation.ts",
       "discard(): void {",
       `get lastState() { return this.#branch?.applied.at(-1)?.state }
         discard(): void {`
     ],
     [
-      "core/src/database/node/internal/readConsistency.ts",
+      "database/src/node/replica/readConsistency.ts",
       "state.index >= seen ? state",
       "state.index >= seen ? (replica.speculation.lastState ?? state)"
     ]
   ),
   /** Lets a leader with a bad disk keep its leadership. */
   keepLeading: bug("RL19", [
-    "core/src/log/membership/healthMonitor.ts",
+    "log/src/membership/healthMonitor.ts",
     "successors.length === 0",
     "true"
   ])
@@ -272,7 +276,7 @@ export const nodeBugs = {
 export const storageBugs = {
   /** Recovery accepts a partly written record. */
   tornTailAccepted: bug("WA5", [
-    "core/src/log/storage/pure/Record.ts",
+    "log/src/storage/pure/Record.ts",
     "|| !isIntact(bytes, position, salt, header)",
     `|| (!isIntact(bytes, position, salt, header) &&
           classifyEnd(bytes, position, salt, header)._tag !== "Torn")`
@@ -280,27 +284,27 @@ export const storageBugs = {
   /** Recovery treats damage as the end of the log. */
   damageSkipped: bug(
     "WA6",
-    ["core/src/log/storage/Recovery.ts", "if (!isValidEnd) return", "if (false) return"],
+    ["log/src/storage/Recovery.ts", "if (!isValidEnd) return", "if (false) return"],
     [
-      "core/src/log/storage/Recovery.ts",
+      "log/src/storage/Recovery.ts",
       '_tag: "Loaded", segment',
       '_tag: "Loaded", segment, isValidEnd'
     ],
     [
-      "core/src/log/storage/Recovery.ts",
+      "log/src/storage/Recovery.ts",
       "active = outcome.segment",
       "active = outcome.segment; if (!outcome.isValidEnd) break"
     ]
   ),
   /** Never syncs a directory. */
   noDirectorySync: bug("WA9", [
-    "core/src/log/storage/DiskStorage.ts",
+    "log/src/storage/DiskStorage.ts",
     "disk: yield* Disk",
     "disk: { ...(yield* Disk), syncDirectory: () => Effect.void }"
   ]),
   /** Retries a failed sync once. Without `writeDurably`, the retry does not write again. */
   failedSyncRetried: bug("WA7", [
-    "core/src/log/storage/DiskStorage.ts",
+    "log/src/storage/DiskStorage.ts",
     "const { incarnation, names,",
     `const { open } = folder.disk
         const retrying = ({ writeDurably, ...file }) =>
@@ -314,26 +318,22 @@ export const storageBugs = {
 export const sharingBugs = {
   readNotCopied: bug(
     "FN20",
-    ["core/src/functions/internal/ownDecoder.ts", "copy(document)", "{ ...document }"],
-    ["core/src/functions/internal/ownDecoder.ts", "date(stored.getTime())", "stored"]
+    ["functions/src/ownDecoder.ts", "copy(document)", "{ ...document }"],
+    ["functions/src/ownDecoder.ts", "date(stored.getTime())", "stored"]
   ),
-  writeNotCopied: bug("FN20", [
-    "core/src/functions/transaction/Transaction.ts",
-    "copy(given)",
-    "given"
-  ]),
+  writeNotCopied: bug("FN20", ["functions/src/transaction/Transaction.ts", "copy(given)", "given"]),
   payloadNotCopied: bug("FN20", [
-    "core/src/functions/access/fresh.ts",
+    "functions/src/access/fresh.ts",
     `if (typeof value !== "object" || value === null) return`,
     "return"
   ]),
   userNotCopied: bug("FN20", [
-    "core/src/functions/access/fresh.ts",
+    "functions/src/access/fresh.ts",
     "Context.add(context, user, value())",
     "Context.add(context, user, sent)"
   ]),
   liveResultNotCopied: bug("FN20", [
-    "core/src/client/internal/live.ts",
+    "core/src/client/live/live.ts",
     "copy(shared)",
     "shared && { ...shared }"
   ])
@@ -343,7 +343,7 @@ export const sharingBugs = {
 export const pageBugs = {
   /** The gateway runs a call as the user of the connection, whoever has made it. */
   claimNotChecked: bug("UI5", [
-    "gateway/src/internal/websocket/proxy.ts",
+    "gateway/src/websocket/proxy.ts",
     "yield* login.owns(claim)",
     "yield* login.owns({})"
   ]),
@@ -354,66 +354,46 @@ export const pageBugs = {
     "[outbox, logins]"
   ]),
   /** The gateway runs a mutation without waiting for the one before it. */
-  noChain: bug("UI6", [
-    "gateway/src/internal/websocket/proxy.ts",
-    "login.inOrder(position, call)",
-    "call"
-  ]),
+  noChain: bug("UI6", ["gateway/src/websocket/proxy.ts", "login.inOrder(position, call)", "call"]),
   /** A node commits a mutation that a later one has overtaken. */
   noFence: bug(
     "UI6",
-    ["core/src/functions/mutations/runMutation.ts", "Fence.next(known, position)", "[]"],
-    ["core/src/functions/mutations/runMutation.ts", "Fence.next(slot.draft.state, position)", "[]"]
+    ["functions/src/mutations/runMutation.ts", "Fence.next(known, position)", "[]"],
+    ["functions/src/mutations/runMutation.ts", "Fence.next(slot.draft.state, position)", "[]"]
   ),
   /** The gateway gives each attempt of a call a new idempotency key. */
-  keyNotForwarded: bug("FN5", [
-    "gateway/src/internal/websocket/proxy.ts",
-    "...(sentKey &&",
-    "...(false &&"
-  ]),
+  keyNotForwarded: bug("FN5", ["gateway/src/websocket/proxy.ts", "...(sentKey &&", "...(false &&"]),
   /** An optimistic update is applied to a result that may have the write. */
-  resultsNotHeld: bug("UI1", [
-    "react/src/internal/pure/Overlay.ts",
-    'isHeld ||= stage !== "queued"',
-    ""
-  ]),
+  resultsNotHeld: bug("UI1", ["react/src/pure/Overlay.ts", 'isHeld ||= stage !== "queued"', ""]),
   /** The update of a refused write stays. */
   refusedWriteStays: bug("UI1", [
-    "react/src/internal/Store.ts",
+    "react/src/Store.ts",
     "this.#overlay.settle(write, mayBeWritten)",
     "this.#overlay.settle(write, true)"
   ]),
   /** `mutate` does not wait for the live results. */
-  answerBeforeResults: bug("UI7", [
-    "react/src/internal/Store.ts",
-    "Deferred.await(shown)",
-    "Effect.void"
-  ])
+  answerBeforeResults: bug("UI7", ["react/src/Store.ts", "Deferred.await(shown)", "Effect.void"])
 }
 
 /** In the claims of runs. `cluster/test/simulation` finds them. */
 export const workflowBugs = {
   /** The owner of a shard takes a run from a node whose lease is live. */
   claimFromLiveOwner: bug("WF71", [
-    "cluster/src/internal/workflows/pure/Claim.ts",
+    "cluster/src/workflows/pure/Claim.ts",
     "!view.liveLeases.has(leaseOf(claim))",
     "true"
   ]),
   /** A node that claims a run replays it without its journal. */
-  claimWithoutJournal: bug("WF70", [
-    "cluster/src/internal/workflows/play.ts",
-    "if (!isNew)",
-    "if (false)"
-  ]),
+  claimWithoutJournal: bug("WF70", ["cluster/src/workflows/play.ts", "if (!isNew)", "if (false)"]),
   /** No node takes a run whose owner has lost its lease. */
   claimOutlastsLease: bug("WF71", [
-    "cluster/src/internal/workflows/pure/Claim.ts",
+    "cluster/src/workflows/pure/Claim.ts",
     "if (!view.ownsShard) return false",
     "if (!view.ownsShard || claim !== null) return false"
   ])
 }
 
-const conversion = "cluster/src/internal/runImport/conversion.ts"
+const conversion = "cluster/src/runImport/conversion.ts"
 
 /** In the import of old workflow runs. `cluster/test/import/simulation.ts` finds them. */
 export const runImportBugs = {
@@ -427,31 +407,31 @@ export const runImportBugs = {
 export const archiveBugs = {
   /** Restores the end of the moment's segment. */
   replayWholeSegment: bug("CB10", [
-    "core/src/database/node/Replay.ts",
+    "features/src/backup/Replay.ts",
     "const state = run.found ?? run.state",
     "const state = run.state"
   ]),
   /** Collects writes for longer than may be lost. */
   shipLate: bug("CB2", [
-    "core/src/cloud/internal/storage/shipper.ts",
+    "features/src/backup/shipper.ts",
     "const waitMs = collectMs",
     "const waitMs = 3 * collectMs"
   ]),
   /** Takes a stale cloud for current once it has overtaken the stored version. */
   compareOnlyVersions: bug("CB25", [
-    "core/src/cloud/internal/storage/staleCheck.ts",
+    "features/src/backup/staleCheck.ts",
     "!(yield* isMissing(stored, own, starts, token))",
     "own.index >= stored.index"
   ]),
   /** Deletes the hour in which the oldest backup was taken. */
   rotateNeededLog: bug("CB7", [
-    "core/src/storage/pure/Retention.ts",
+    "features/src/backup/pure/Retention.ts",
     "hour < firstHour",
     "hour <= firstHour"
   ]),
   /** Takes a deposed leader's chain for the live one, because it has a higher number. */
   rankChainsByNumber: bug("CB29", [
-    "core/src/storage/pure/LiveChain.ts",
+    "features/src/backup/pure/LiveChain.ts",
     "b.era - a.era ||",
     "b.chain.number - a.chain.number ||"
   ])

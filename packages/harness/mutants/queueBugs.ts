@@ -4,19 +4,19 @@ import { bug } from "./patch.ts"
 export const queueBugs = {
   /** A group gets its free slots once for each priority. */
   slotsForEachPriority: bug("WF95", [
-    "cluster/src/internal/jobs/pure/Planner.ts",
+    "cluster/src/jobs/pure/Planner.ts",
     "planned.get(groupOf(lane)) ?? 0",
     "0"
   ]),
   /** A job starts however late its claim has returned. */
   startAfterWindow: bug("WF96", [
-    "cluster/src/internal/jobs/pure/Rate.ts",
+    "cluster/src/jobs/pure/Rate.ts",
     "return delayMs <= windowMs",
     "return true"
   ]),
   /** Each claim begins with the first group. */
   turnsForgotten: bug("WF97", [
-    "cluster/src/internal/jobs/claims.ts",
+    "cluster/src/jobs/claims.ts",
     "turns: last.document.turns ?? []",
     "turns: []"
   ])

@@ -1,7 +1,7 @@
 /** Deliberate bugs in schedules and debouncing. `bugs.ts` explains them. */
 import { bug } from "./patch.ts"
 
-const jobs = "cluster/src/internal/jobs"
+const jobs = "cluster/src/jobs"
 
 export const scheduleBugs = {
   /** A runner advances a schedule, and only then adds the job. */

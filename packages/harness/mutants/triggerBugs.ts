@@ -4,13 +4,13 @@ import { bug } from "./patch.ts"
 export const triggerBugs = {
   /** The leader commits the steps of a large cascade directly. */
   sweepSkipsTriggers: bug("TG8", [
-    "core/src/cloud/internal/data/part.ts",
+    "features/src/upgrades/part.ts",
     "commitWithTriggers(host, migrator.runner)",
     "commitWithTriggers({ ...host, triggers: { of: () => false } }, migrator.runner)"
   ]),
   /** A cascade within a mutation fires nothing. */
   cascadeSkipsTriggers: bug("TG8", [
-    "core/src/functions/transaction/triggers.ts",
+    "functions/src/transaction/triggers.ts",
     "const [isReplaced, isForeign] =",
     "if (isCascade) return\nconst [isReplaced, isForeign] ="
   ])

@@ -2,7 +2,7 @@
  * Loads modules with some of `bugs.ts` in their source.
  *
  * ```ts
- * const { run } = await withBugs(["voteTwice"], () => import("../../simulation/src/consensus/Simulation.ts"))
+ * const { run } = await withBugs(["voteTwice"], () => import("../../simulation/test/consensus/Simulation.ts"))
  * ```
  *
  * A patched module, and each that imports one, is loaded a second time, under the URL `…?bugs=voteTwice`. All
@@ -10,7 +10,7 @@
  *
  * **Gotcha**: until `load` ends, every `import()` of the process gets the bugs. Do not use it in concurrent tests.
  */
-import { loadLazyModules } from "@distri/core/lazyModule"
+import { loadLazyModules } from "@distri/rpc/base/lazyModule"
 import * as Effect from "effect/Effect"
 import { readFileSync } from "node:fs"
 import { registerHooks } from "node:module"

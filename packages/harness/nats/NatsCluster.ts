@@ -1,5 +1,5 @@
 /** Runs nats-servers on loopback until the scope closes. */
-import type { Address } from "@distri/core/transport/Address"
+import type { Address } from "@distri/rpc/transport/Address"
 import { jetstreamManager } from "@nats-io/jetstream"
 import * as Effect from "effect/Effect"
 import { spawnSync } from "node:child_process"
@@ -10,8 +10,8 @@ import * as FreePorts from "../FreePorts.ts"
 import { launch, type Launched } from "../launch.ts"
 import { newFolder } from "../newFolder.ts"
 import * as Network from "../relay/Network.ts"
-import * as Connection from "../../jetstream/src/internal/connection.ts"
-import { isSupportedVersion, resolve } from "../../jetstream/src/internal/settings.ts"
+import * as Connection from "../../jetstream/src/connection.ts"
+import { isSupportedVersion, resolve } from "../../jetstream/src/settings.ts"
 
 export const installed = ["nats-server", path.join(os.homedir(), "go/bin/nats-server")]
   .map((command) => ({

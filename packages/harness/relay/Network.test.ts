@@ -1,4 +1,4 @@
-import * as Address from "@distri/core/transport/Address"
+import * as Address from "@distri/rpc/transport/Address"
 import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Scope from "effect/Scope"

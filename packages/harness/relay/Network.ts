@@ -6,7 +6,7 @@
  *
  * **Gotcha**: blocked data arrives later, as with TCP retransmission. `reset` breaks connections.
  */
-import type { Address } from "@distri/core/transport/Address"
+import type { Address } from "@distri/rpc/transport/Address"
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import { Link } from "./Link.ts"

@@ -1,5 +1,5 @@
 /** A TCP proxy from one endpoint to another, with a link for each direction. */
-import * as Address from "@distri/core/transport/Address"
+import * as Address from "@distri/rpc/transport/Address"
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import * as net from "node:net"

@@ -2,8 +2,8 @@
  * A transport that dials a relay where it is told to dial a node: the name of a node stays its address,
  * and what goes to it can be cut.
  */
-import type { Address } from "@distri/core/transport/Address"
-import { Transport } from "@distri/core/transport/Transport"
+import type { Address } from "@distri/rpc/transport/Address"
+import { Transport } from "@distri/rpc/transport/Transport"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 

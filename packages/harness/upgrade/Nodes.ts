@@ -1,7 +1,7 @@
 /** The nodes of the cloud that is upgraded, each of the one release or the other. */
-import type { Stats } from "@distri/core/cloud/Stats"
-import { defaultLimits, voterCountFor } from "@distri/core/log/membership/pure/VoterPolicy"
-import type { Address } from "@distri/core/transport/Address"
+import type { Stats } from "@distri/features/monitoring/Stats"
+import { defaultLimits, voterCountFor } from "@distri/log/pure/VoterPolicy"
+import type { Address } from "@distri/rpc/transport/Address"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Schema from "effect/Schema"

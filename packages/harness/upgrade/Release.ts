@@ -1,5 +1,5 @@
 /** A release whose nodes and clients can be run: this checkout, or the package in `releases/previous`. */
-import * as Handshake from "@distri/core/rpc/Handshake"
+import * as Handshake from "@distri/rpc/wire/Handshake"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import * as Version from "effect/Version"

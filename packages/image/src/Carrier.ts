@@ -12,7 +12,7 @@
  * With the default options, `hide` neither decodes nor compresses a picture, so time and file size depend on
  * the body, not on the cover. A sample is one colour byte of a pixel. A job is one `hide` or `find`.
  */
-import { throwIfIssue } from "@distri/core/Options"
+import { throwIfIssue } from "@distri/rpc/base/Options"
 import * as Envelope from "@distri/core/peer/Envelope"
 import * as EnvelopeHeader from "@distri/core/peer/pure/EnvelopeHeader"
 import * as ByteSize from "effect/ByteSize"
@@ -22,23 +22,20 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import type { HideOptions } from "./HideOptions.ts"
 import { type CoverError, CoverTooLarge, type ImageError } from "./ImageError.ts"
-import * as Admission from "./internal/admission.ts"
-import * as Cover from "./internal/cover.ts"
-import * as CoverCache from "./internal/coverCache.ts"
-import * as Find from "./internal/find.ts"
-import { checkCarrierOptions, findInHideOptions } from "./internal/options.ts"
-import { writeStoredPng, storedPngBytes } from "./internal/pngWriter.ts"
-import * as Sliced from "./internal/sliced.ts"
-import * as Vips from "./internal/vips.ts"
+import * as Admission from "./admission.ts"
+import * as Cover from "./cover.ts"
+import * as CoverCache from "./coverCache.ts"
+import * as Find from "./find.ts"
+import { checkCarrierOptions, findInHideOptions } from "./options.ts"
+import { writeStoredPng, storedPngBytes } from "./pngWriter.ts"
+import * as Sliced from "./sliced.ts"
+import * as Vips from "./vips.ts"
 import * as CoverSize from "./pure/CoverSize.ts"
 import { landscape } from "./pure/Landscape.ts"
 import * as LowBits from "./pure/LowBits.ts"
 import { isBareEnvelope } from "./pure/MagicBytes.ts"
 
-/**
- * @category configuration
- * @since 0.1.0
- */
+/** @category configuration */
 export interface CarrierOptions {
   /** Jobs that run at once; default 2. Pass the number of cores: more only adds memory. */
   readonly concurrency?: number
@@ -58,10 +55,7 @@ export interface CarrierOptions {
   readonly hardenSharp?: boolean
 }
 
-/**
- * @category services
- * @since 0.1.0
- */
+/** @category services */
 export class Carrier extends Context.Service<
   Carrier,
   {

@@ -18,7 +18,6 @@ import * as Schema from "effect/Schema"
  *   takes ten times as long. Default: `store`, or `small` if the PNG would exceed `CarrierOptions.fileMax`.
  *
  * @category schemas
- * @since 0.1.0
  */
 export const HideOptions = Schema.Struct({
   carrier: Schema.optionalKey(Schema.Literals(["lsb", "none"])),

@@ -12,14 +12,13 @@ import {
   PayloadTooLarge,
   UnsupportedVersion
 } from "@distri/core/peer/Envelope"
-import { Overloaded } from "@distri/core/rpc/RpcError"
+import { Overloaded } from "@distri/rpc/request/RpcError"
 import * as Schema from "effect/Schema"
 
 /**
  * The cover's format is not allowed. The cover was not decoded.
  *
  * @category errors
- * @since 0.1.0
  */
 export class UnsupportedCover extends Schema.TaggedError<UnsupportedCover>()("UnsupportedCover", {
   found: Schema.String,
@@ -34,7 +33,6 @@ export class UnsupportedCover extends Schema.TaggedError<UnsupportedCover>()("Un
  * The cover's file size or pixel count exceeds the limit.
  *
  * @category errors
- * @since 0.1.0
  */
 export class CoverTooLarge extends Schema.TaggedError<CoverTooLarge>()("CoverTooLarge", {
   found: Schema.Number,
@@ -50,7 +48,6 @@ export class CoverTooLarge extends Schema.TaggedError<CoverTooLarge>()("CoverToo
  * The cover is truncated or does not decode.
  *
  * @category errors
- * @since 0.1.0
  */
 export class CoverDamaged extends Schema.TaggedError<CoverDamaged>()("CoverDamaged", {}) {
   override get message() {
@@ -62,7 +59,6 @@ export class CoverDamaged extends Schema.TaggedError<CoverDamaged>()("CoverDamag
  * The picture from which data is to be extracted is truncated or does not decode.
  *
  * @category errors
- * @since 0.1.0
  */
 export class ImageDamaged extends Schema.TaggedError<ImageDamaged>()("ImageDamaged", {}) {
   override get message() {
@@ -74,7 +70,6 @@ export class ImageDamaged extends Schema.TaggedError<ImageDamaged>()("ImageDamag
  * The decoder or encoder timed out and was stopped.
  *
  * @category errors
- * @since 0.1.0
  */
 export class ImageTimedOut extends Schema.TaggedError<ImageTimedOut>()("ImageTimedOut", {
   seconds: Schema.Number
@@ -89,7 +84,6 @@ export class ImageTimedOut extends Schema.TaggedError<ImageTimedOut>()("ImageTim
  * together, and did not start. Retrying does not help; use a smaller cover or payload.
  *
  * @category errors
- * @since 0.1.0
  */
 export class JobTooLarge extends Schema.TaggedError<JobTooLarge>()("JobTooLarge", {
   needBytes: Schema.Number,
@@ -104,7 +98,6 @@ export class JobTooLarge extends Schema.TaggedError<JobTooLarge>()("JobTooLarge"
  * What reading a cover may fail with.
  *
  * @category schemas
- * @since 0.1.0
  */
 export const CoverError = Schema.Union([
   UnsupportedCover,
@@ -120,7 +113,6 @@ export type CoverError = typeof CoverError.Type
  * Everything that `Carrier.hide` and `Carrier.find` may fail with.
  *
  * @category schemas
- * @since 0.1.0
  */
 export const ImageError = Schema.Union([
   PayloadEmpty,

@@ -5,10 +5,10 @@
  * `Encrypt` is more convenient: the node sees the content and the key, but neither stores nor logs them.
  * `Hide` is safer: the caller encrypts, and the node sees only ciphertext.
  */
-import { warn } from "@distri/core/Options"
+import { warn } from "@distri/rpc/base/Options"
 import * as Envelope from "@distri/core/peer/Envelope"
-import * as JsonCodec from "@distri/core/rpc/codec/JsonCodec"
-import * as Service from "@distri/core/rpc/Service"
+import * as JsonCodec from "@distri/rpc/codec/json/JsonCodec"
+import * as Service from "@distri/rpc/service/Service"
 import * as Aead from "effect/crypto/Aead"
 import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
@@ -20,8 +20,8 @@ import * as Semaphore from "effect/Semaphore"
 import { Carrier, type CarrierOptions } from "./Carrier.ts"
 import { HideOptions } from "./HideOptions.ts"
 import { type CoverError, ImageError } from "./ImageError.ts"
-import { findInHideOptions } from "./internal/options.ts"
-import * as Sliced from "./internal/sliced.ts"
+import { findInHideOptions } from "./options.ts"
+import * as Sliced from "./sliced.ts"
 
 /**
  * The default content limit of `Encrypt` and `Hide`: 4 MiB. By default, each colour byte holds 2 bits of
@@ -30,7 +30,6 @@ import * as Sliced from "./internal/sliced.ts"
  * size limits the content.
  *
  * @category constants
- * @since 0.1.0
  */
 export const contentMaxBytes = 4 * 1024 * 1024
 
@@ -86,7 +85,6 @@ const decodeRequest = Effect.fnUntraced(function* (
  * as JSON: `{"bits":4}`. With `{"cover":{"bytes":90000}}` the last 90,000 bytes of the data are the cover.
  *
  * @category services
- * @since 0.1.0
  */
 export class Encrypt extends Service.make("Encrypt", {
   payload: Schema.Struct({ data: Schema.Uint8Array, options: Schema.optionalKey(HideOptions) }),
@@ -114,7 +112,6 @@ export class Encrypt extends Service.make("Encrypt", {
  * parameter holds the options as JSON.
  *
  * @category services
- * @since 0.1.0
  */
 export class Hide extends Service.make("Hide", {
   payload: Schema.Struct({ file: Schema.Uint8Array, options: Schema.optionalKey(HideOptions) }),
@@ -132,7 +129,6 @@ export class Hide extends Service.make("Hide", {
  * `Encrypt` and `Hide` for a node: `ImageServices.layer({ concurrency: cores })` serves both.
  *
  * @category services
- * @since 0.1.0
  */
 export class ImageServices extends RpcGroup.make(Encrypt, Hide) {
   /** Provides the handlers and their dependencies. Fails if `options.cover` is not a valid cover. */

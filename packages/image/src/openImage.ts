@@ -12,7 +12,6 @@ import type { ImageError } from "./ImageError.ts"
  * the encrypted bytes were altered, it fails with `WrongKeyOrTampered`.
  *
  * @category functions
- * @since 0.1.0
  */
 export const openImage: (
   file: Uint8Array,

@@ -2,9 +2,9 @@
  * Generates pictures for demos and load tests, so that no photograph has to be licensed or shipped.
  */
 import * as Effect from "effect/Effect"
-import { writeStoredPng } from "./internal/pngWriter.ts"
-import * as Sliced from "./internal/sliced.ts"
-import * as Vips from "./internal/vips.ts"
+import { writeStoredPng } from "./pngWriter.ts"
+import * as Sliced from "./sliced.ts"
+import * as Vips from "./vips.ts"
 import { landscape } from "./pure/Landscape.ts"
 
 /**
@@ -12,7 +12,6 @@ import { landscape } from "./pure/Landscape.ts"
  * only with the version of the image library `sharp`.
  *
  * @category constructors
- * @since 0.1.0
  */
 export const samplePicture: Effect.Effect<Uint8Array> = Effect.gen(function* () {
   const size = { width: 600, height: 400 }
@@ -31,7 +30,6 @@ export const samplePicture: Effect.Effect<Uint8Array> = Effect.gen(function* () 
  * load test can give each of thousands of clients its own.
  *
  * @category constructors
- * @since 0.1.0
  */
 export const distinctPicture = (seed: number): Uint8Array => {
   const size = { width: 36, height: 27 }

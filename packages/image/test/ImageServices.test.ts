@@ -1,6 +1,6 @@
 import { assert, describe, it, layer } from "@effect/vitest"
 import * as Envelope from "@distri/core/peer/Envelope"
-import * as Service from "@distri/core/rpc/Service"
+import * as Service from "@distri/rpc/service/Service"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"

@@ -1,20 +1,20 @@
 /** Backs up and restores a database on JetStream, without a node. `distri engine copy` uses this. */
-import * as Backup from "@distri/core/database/node/Backup"
-import { Database } from "@distri/core/database/node/Database"
-import { Halt } from "@distri/core/Halt"
-import { ReplicatedLog } from "@distri/core/log/ReplicatedLog"
+import * as Backup from "@distri/features/backup/Backup"
+import { Database } from "@distri/database/node/Database"
+import { Halt } from "@distri/rpc/base/Halt"
+import { ReplicatedLog } from "@distri/log/protocol/ReplicatedLog"
 import * as Context from "effect/Context"
 import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Schedule from "effect/Schedule"
 import * as Stream from "effect/Stream"
-import * as Connection from "./internal/connection.ts"
-import { LogState } from "./internal/logState.ts"
-import * as Log from "./internal/replicatedLog.ts"
-import { failWithIssue, resolve } from "./internal/settings.ts"
-import * as Snapshots from "./internal/snapshots.ts"
-import * as Streams from "./internal/streams.ts"
+import * as Connection from "./connection.ts"
+import { LogState } from "./logState.ts"
+import * as Log from "./replicatedLog.ts"
+import { failWithIssue, resolve } from "./settings.ts"
+import * as Snapshots from "./snapshots.ts"
+import * as Streams from "./streams.ts"
 import { JetStreamError, type JetStreamOptions } from "./JetStreamOptions.ts"
 
 /** Opens the log stream and the state stream. If neither exists and `ifMissing` is given, creates them. */
@@ -31,7 +31,6 @@ const openStreams = Effect.fnUntraced(function* (
  * Streams a backup with every write that was acknowledged before the call.
  *
  * @category constructors
- * @since 0.1.0
  */
 export const take = (
   options: JetStreamOptions
@@ -64,7 +63,6 @@ export const take = (
  * After a failure, deletes the new streams.
  *
  * @category constructors
- * @since 0.1.0
  */
 export const restore: (
   options: JetStreamOptions,

@@ -10,17 +10,17 @@
  *
  * Each node still holds the whole database in memory.
  */
-import { type EngineLayer, EngineNode, LogEngine } from "@distri/core/log/LogEngine"
+import { type EngineLayer, EngineNode, LogEngine } from "@distri/log/protocol/LogEngine"
 import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Stream from "effect/Stream"
-import * as Connection from "./internal/connection.ts"
-import * as Lease from "./internal/lease.ts"
-import { LogState } from "./internal/logState.ts"
-import * as Log from "./internal/replicatedLog.ts"
-import { failWithIssue, resolve } from "./internal/settings.ts"
-import * as Streams from "./internal/streams.ts"
+import * as Connection from "./connection.ts"
+import * as Lease from "./lease.ts"
+import { LogState } from "./logState.ts"
+import * as Log from "./replicatedLog.ts"
+import { failWithIssue, resolve } from "./settings.ts"
+import * as Streams from "./streams.ts"
 import type { JetStreamError, JetStreamOptions } from "./JetStreamOptions.ts"
 
 /**
@@ -29,7 +29,6 @@ import type { JetStreamError, JetStreamOptions } from "./JetStreamOptions.ts"
  * setting of the server or of a stream could lose acknowledged writes, and names the setting.
  *
  * @category layers
- * @since 0.1.0
  */
 export const layer = (options: JetStreamOptions): EngineLayer<JetStreamError> =>
   Layer.effect(LogEngine, make(options))

@@ -3,7 +3,7 @@ import type { NodeConnectionOptions } from "@nats-io/transport-node"
 import type * as Duration from "effect/Duration"
 import * as Schema from "effect/Schema"
 
-/** @category models @since 0.1.0 */
+/** @category models */
 export interface JetStreamOptions {
   /**
    * Servers of the NATS cluster, each as `[nats://][USER:PASSWORD@]HOST[:PORT][/STREAM]`. A string may be a
@@ -43,7 +43,6 @@ export interface JetStreamOptions {
  * The log cannot be opened or copied. `issue` has the cause and the fix.
  *
  * @category errors
- * @since 0.1.0
  */
 export class JetStreamError extends Schema.TaggedError<JetStreamError>()("JetStreamError", {
   issue: Schema.String

@@ -1,7 +1,7 @@
 /** NATS accounts as operators set them up: with quotas, and with few permissions. */
 import { withServer } from "../../harness/nats/withServer.ts"
 import * as CommandCodec from "../../store/src/command/CommandCodec.ts"
-import { append } from "@distri/simulation/contract/log"
+import { append } from "@distri/simulation/contract/protocol/log"
 import { assert } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Logger from "effect/Logger"

@@ -4,8 +4,8 @@ import * as Effect from "effect/Effect"
 import { once } from "node:events"
 import { type AddressInfo, createServer, type Socket } from "node:net"
 import { withServer } from "../../harness/nats/withServer.ts"
-import * as Connection from "../src/internal/connection.ts"
-import { resolve } from "../src/internal/settings.ts"
+import * as Connection from "../src/connection.ts"
+import { resolve } from "../src/settings.ts"
 import { until } from "./support.ts"
 
 withServer("recognizes a request that no server has received", function* (options) {

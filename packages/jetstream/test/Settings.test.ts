@@ -3,7 +3,7 @@ import * as Effect from "effect/Effect"
 import type { ConnectionOptions } from "node:tls"
 import { withServer } from "../../harness/nats/withServer.ts"
 import type { JetStreamOptions } from "../src/index.ts"
-import { resolve, serverIssues, streamIssues } from "../src/internal/settings.ts"
+import { resolve, serverIssues, streamIssues } from "../src/settings.ts"
 import { streamApi } from "../../harness/nats/NatsCluster.ts"
 import { openEngine } from "./support.ts"
 

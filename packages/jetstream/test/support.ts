@@ -1,7 +1,7 @@
 /** Logs to test. */
-import { EngineNode, LogEngine } from "@distri/core/log/LogEngine"
-import { ClusterId } from "@distri/core/log/ReplicatedLog"
-import { Address } from "@distri/core/transport/Address"
+import { EngineNode, LogEngine } from "@distri/log/protocol/LogEngine"
+import { ClusterId } from "@distri/log/protocol/ReplicatedLog"
+import { Address } from "@distri/rpc/transport/Address"
 import type { Engine } from "@distri/simulation/contract/ReplicatedLogContract"
 import * as Context from "effect/Context"
 import * as SecureRandom from "effect/crypto/SecureRandom"

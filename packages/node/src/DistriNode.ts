@@ -2,27 +2,27 @@
  * Everything a program on Node.js needs to run nodes, clients and peers: sockets, the disk, the load of
  * the process, and cryptography.
  */
-import type { Transport } from "@distri/core/transport/Transport"
+import type { Transport } from "@distri/rpc/transport/Transport"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Layer from "effect/Layer"
 import * as Runtime from "effect/Runtime"
 import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
-import * as CloudKeys from "./internal/cloudKeys.ts"
-import * as MajorCollections from "./internal/majorCollections.ts"
-import * as Shutdown from "./internal/shutdown.ts"
-import { Environment } from "./internal/machine.ts"
-import { findMisspelt } from "./internal/misspeltVariables.ts"
-import { PlatformWithoutTransport, type Platform } from "./internal/platform.ts"
-import * as Rejections from "./internal/rejections.ts"
-import { readForClient, readForNode, readSecret, type Settings } from "./internal/settings.ts"
-import { setFlag } from "./internal/v8Flags.ts"
+import * as CloudKeys from "./cloudKeys.ts"
+import * as MajorCollections from "./process/majorCollections.ts"
+import * as Shutdown from "./process/shutdown.ts"
+import { Environment } from "./machine.ts"
+import { findMisspelt } from "./misspeltVariables.ts"
+import { PlatformWithoutTransport, type Platform } from "./platform.ts"
+import * as Rejections from "./process/rejections.ts"
+import { readForClient, readForNode, readSecret, type Settings } from "./settings.ts"
+import { setFlag } from "./process/v8Flags.ts"
 import * as KeyFile from "./KeyFile.ts"
 import * as TcpTransport from "./TcpTransport.ts"
 import * as TlsTransport from "./TlsTransport.ts"
 
-export { SettingRefused, type Settings } from "./internal/settings.ts"
+export { SettingRefused, type Settings } from "./settings.ts"
 
 /** Hides the stack trace of an error whose message already explains the fix. */
 const withoutStack = <A, E extends Error, R>(
@@ -41,7 +41,6 @@ const withTransport = <E>(transport: Layer.Layer<Transport, E>): Layer.Layer<Pla
  * they are plain TCP on loopback only. An invalid value ends the program.
  *
  * @category layers
- * @since 0.1.0
  */
 export const layer: Layer.Layer<Platform> = withTransport(
   Layer.unwrap(
@@ -62,7 +61,6 @@ export const layer: Layer.Layer<Platform> = withTransport(
  * Like `layer`, but ignores `DISTRI_KEY` and uses `key`: the path of a key file, or its contents.
  *
  * @category layers
- * @since 0.1.0
  */
 export const layerKey = (key: string): Layer.Layer<Platform, KeyFile.KeyFileDamaged> =>
   withTransport(Layer.unwrap(loadTlsAndCloudKeys(key, "the option key")))
@@ -93,7 +91,6 @@ const loadTlsAndCloudKeys = (pathOrContents: string, sourceForErrors: string) =>
  * promise rejects with `SettingRefused`.
  *
  * @category configuration
- * @since 0.1.0
  */
 export const settings = (): Promise<Settings> => Effect.runPromise(withoutStack(readForNode))
 
@@ -102,7 +99,6 @@ export const settings = (): Promise<Settings> => Effect.runPromise(withoutStack(
  * `SettingRefused`.
  *
  * @category configuration
- * @since 0.1.0
  */
 export const clientSettings = (): Pick<Settings, "seeds"> =>
   Effect.runSync(withoutStack(readForClient))
@@ -124,7 +120,6 @@ export const secret = (): string => Effect.runSync(withoutStack(readSecret))
  * Node.js 24 on, it also fails the request that caused it. The node keeps serving all other requests.
  *
  * @category running
- * @since 0.1.0
  */
 export const runMain = <A, E>(program: Effect.Effect<A, E>): void => {
   if (!Effect.isEffect(program))

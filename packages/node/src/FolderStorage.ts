@@ -1,7 +1,12 @@
 /** Keeps files and backups in a folder, for nodes on one machine. A put writes to `.partial`, syncs, and renames. */
-import { Disk, DiskFailed } from "@distri/core/log/storage/Disk"
-import { Storage, unlessSimulated } from "@distri/core/storage/Storage"
-import { checkKey, isKey, isNotFound, StorageError } from "@distri/core/storage/StorageError"
+import { Disk, DiskFailed } from "@distri/log/storage/Disk"
+import { Storage, unlessSimulated } from "@distri/database/protocol/storage/Storage"
+import {
+  checkKey,
+  isKey,
+  isNotFound,
+  StorageError
+} from "@distri/database/protocol/storage/StorageError"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Stream from "effect/Stream"
@@ -9,9 +14,9 @@ import { randomUUID } from "node:crypto"
 import { createReadStream } from "node:fs"
 import * as fs from "node:fs/promises"
 import * as path from "node:path"
-import { folders } from "./internal/devStorage.ts"
+import { folders } from "./devStorage.ts"
 import * as NodeDisk from "./NodeDisk.ts"
-import { countPassing } from "./passingBytes.ts"
+import { countPassing } from "./process/passingBytes.ts"
 
 /** The first put creates the folder. A backup on the disk of the nodes is lost with that disk. @category layers */
 export const layer = (folder: string): Layer.Layer<Storage> => {

@@ -12,17 +12,17 @@
  * **Gotchas**: until it is used, an invite is a secret. The first device that uses it becomes the peer that
  * it names.
  */
-import { millisOf } from "@distri/core/millisOf"
-import * as Options from "@distri/core/Options"
-import * as Address from "@distri/core/transport/Address"
-import { isClientName } from "@distri/core/transport/Proof"
+import { millisOf } from "@distri/rpc/base/millisOf"
+import * as Options from "@distri/rpc/base/Options"
+import * as Address from "@distri/rpc/transport/Address"
+import { isClientName } from "@distri/rpc/transport/Proof"
 import * as Clock from "effect/Clock"
 import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import * as crypto from "node:crypto"
-import * as Certificate from "./internal/certificate.ts"
+import * as Certificate from "./certificate.ts"
 import * as KeyFile from "./KeyFile.ts"
 
 const prefix = "distri-invite-1"
@@ -40,7 +40,6 @@ const Claims = Schema.fromJsonString(
  * A parsed invite. `expiresMs` is a Unix time, and `authority` is the cloud's CA certificate, as PEM.
  *
  * @category models
- * @since 0.1.0
  */
 export type Invite = typeof Claims.Type & { readonly authority: string }
 
@@ -57,7 +56,6 @@ const checkOptions = Options.checker<MakeOptions>(
  * `validFor`: default 24 hours.
  *
  * @category constructors
- * @since 0.1.0
  */
 export const make = Effect.fnUntraced(function* (
   name: string,
@@ -98,7 +96,6 @@ export const extract = (text: string): string | undefined =>
  * Checks neither the expiry nor that the certificate is trusted.
  *
  * @category getters
- * @since 0.1.0
  */
 export const read = (line: string): Invite | undefined =>
   Result.getOrUndefined(

@@ -9,7 +9,7 @@
  *
  * **Gotchas**: errors must never quote a key file, or any string that might be a key.
  */
-import { isClientName } from "@distri/core/transport/Proof"
+import { isClientName } from "@distri/rpc/transport/Proof"
 import type * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
@@ -17,14 +17,13 @@ import * as Schema from "effect/Schema"
 import * as crypto from "node:crypto"
 import * as fs from "node:fs/promises"
 import * as path from "node:path"
-import * as Certificate from "./internal/certificate.ts"
+import * as Certificate from "./certificate.ts"
 
 /**
  * A key is missing or invalid. `source` names the variable, option or file, and `issue` describes the
  * problem.
  *
  * @category errors
- * @since 0.1.0
  */
 export class KeyFileDamaged extends Schema.TaggedError<KeyFileDamaged>()("KeyFileDamaged", {
   source: Schema.String,
@@ -39,7 +38,6 @@ export class KeyFileDamaged extends Schema.TaggedError<KeyFileDamaged>()("KeyFil
  * The client name is invalid or reserved.
  *
  * @category errors
- * @since 0.1.0
  */
 export class ClientNameRefused extends Schema.TaggedError<ClientNameRefused>()(
   "ClientNameRefused",
@@ -52,20 +50,14 @@ export class ClientNameRefused extends Schema.TaggedError<ClientNameRefused>()(
   }
 }
 
-/**
- * @category models
- * @since 0.1.0
- */
+/** @category models */
 export interface CloudKey {
   readonly _tag: "Cloud"
   /** The private key derived from each line of the key file. All are trusted, but only the first signs. */
   readonly signers: Arr.NonEmptyReadonlyArray<crypto.KeyObject>
 }
 
-/**
- * @category models
- * @since 0.1.0
- */
+/** @category models */
 export interface ClientKey {
   readonly _tag: "Client"
   readonly name: string
@@ -76,10 +68,7 @@ export interface ClientKey {
   readonly authorities: Arr.NonEmptyReadonlyArray<string>
 }
 
-/**
- * @category models
- * @since 0.1.0
- */
+/** @category models */
 export type Key = CloudKey | ClientKey
 
 /**
@@ -87,7 +76,6 @@ export type Key = CloudKey | ClientKey
  * `DISTRI_KEY`. Logs a warning if the file is world-readable.
  *
  * @category constructors
- * @since 0.1.0
  */
 export const read = Effect.fnUntraced(function* (
   pathOrContents: string,
@@ -146,7 +134,6 @@ const describeReadError = (code: string | undefined): string => {
  * Returns the contents of a new client key file, signed by the first line of the cloud key.
  *
  * @category constructors
- * @since 0.1.0
  */
 export const makeClient = (name: string, key: CloudKey): Effect.Effect<string, ClientNameRefused> =>
   Effect.suspend(() => {

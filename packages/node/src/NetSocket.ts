@@ -5,12 +5,12 @@
  * `BulkMemory` reduces garbage collection during large transfers: it counts their bytes and frees their
  * buffers.
  */
-import type { ByteSocket, Events } from "@distri/core/transport/ByteSocket"
-import { local, type Proof } from "@distri/core/transport/Proof"
+import type { ByteSocket, Events } from "@distri/rpc/transport/ByteSocket"
+import { local, type Proof } from "@distri/rpc/transport/Proof"
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import type * as net from "node:net"
-import * as BulkMemory from "./internal/bulkMemory.ts"
+import * as BulkMemory from "./process/bulkMemory.ts"
 
 /** The minimum free space offered to a read, so that large transfers need fewer reads. */
 const freeSpaceMinBytes = 64 * 1024
@@ -50,7 +50,6 @@ const copyToSlab = (bytes: number): Uint8Array => {
  * Works for outgoing connections only: Node.js servers have no `onread` option.
  *
  * @category models
- * @since 0.1.0
  */
 export class ReadBuffer {
   private dedicatedBuffer: Buffer | undefined
@@ -135,7 +134,6 @@ const makeReader = (socket: net.Socket) => {
  * machine. The socket delivers data only after both `start` and `resume`.
  *
  * @category constructors
- * @since 0.1.0
  */
 export const fromNet = (
   socket: net.Socket,

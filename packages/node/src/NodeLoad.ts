@@ -10,14 +10,14 @@
  * long stall is one tick, and shows for the whole window if there were few others. So `hasCaughtUp` tells a
  * past stall from a present load.
  */
-import { Load } from "@distri/core/rpc/Load"
+import { Load } from "@distri/rpc/base/Load"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as perfHooks from "node:perf_hooks"
-import * as Memory from "./internal/memory.ts"
-import { coresOfProcess } from "./internal/processLimits.ts"
-import * as ThreadTimes from "./internal/threadTimes.ts"
+import * as Memory from "./process/memory.ts"
+import { coresOfProcess } from "./process/processLimits.ts"
+import * as ThreadTimes from "./process/threadTimes.ts"
 
 const halfWindow = Duration.millis(2500)
 const intervalMs = 10
@@ -84,8 +84,5 @@ const make = Effect.gen(function* () {
   })
 })
 
-/**
- * @category layers
- * @since 0.1.0
- */
+/** @category layers */
 export const layer: Layer.Layer<Load> = Layer.effect(Load, make)

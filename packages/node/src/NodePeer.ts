@@ -9,20 +9,20 @@
  * To enrol is to join a cloud with an invite (see `Invite.ts`). The peer receives a credential: its
  * certificate, signed with the cloud key (see `KeyFile.ts`), and the cloud's CA certificates.
  */
-import { Client } from "@distri/core/client/Client"
-import { Disk } from "@distri/core/log/storage/Disk"
-import * as Options from "@distri/core/Options"
+import { Client } from "@distri/core/Client"
+import { Disk } from "@distri/log/storage/Disk"
+import * as Options from "@distri/rpc/base/Options"
 import { cardOf } from "@distri/core/peer/Grant"
 import type { PeerOptions } from "@distri/core/peer/Operations"
-import { optionTable, Peer, type PeerStartError } from "@distri/core/peer/Peer"
+import { optionTable, Peer, type PeerStartError } from "@distri/core/Peer"
 import { InviteInvalid } from "@distri/core/peer/PeerError"
 import { PeerKeys, PeerTransport } from "@distri/core/peer/PeerPlatform"
 import { CloudName, Enrol } from "@distri/core/peer/Protocol"
 import type { PeerInfo } from "@distri/core/peer/Records"
 import { signerOf } from "@distri/core/peer/Signed"
-import * as Address from "@distri/core/transport/Address"
-import { Transport } from "@distri/core/transport/Transport"
-import type { MiddlewareOf } from "@distri/core/rpc/Service"
+import * as Address from "@distri/rpc/transport/Address"
+import { Transport } from "@distri/rpc/transport/Transport"
+import type { MiddlewareOf } from "@distri/rpc/service/Service"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
@@ -30,23 +30,22 @@ import * as Redacted from "effect/Redacted"
 import type * as Rpc from "effect/rpc/Rpc"
 import type * as RpcGroup from "effect/rpc/RpcGroup"
 import { randomBytes } from "node:crypto"
-import * as Certificate from "./internal/certificate.ts"
-import * as Credentials from "./internal/credentials.ts"
-import * as PeerFile from "./internal/peerFile.ts"
-import * as TlsPeerTransport from "./internal/peerTransport.ts"
-import { PlatformWithoutTransport } from "./internal/platform.ts"
-import { wildcardAddress } from "./internal/settings.ts"
-import * as TlsSockets from "./internal/tlsSockets.ts"
+import * as Certificate from "./certificate.ts"
+import * as Credentials from "./credentials.ts"
+import * as PeerFile from "./peerFile.ts"
+import * as TlsPeerTransport from "./peerTransport.ts"
+import { PlatformWithoutTransport } from "./platform.ts"
+import { wildcardAddress } from "./settings.ts"
+import * as TlsSockets from "./tlsSockets.ts"
 import * as Invite from "./Invite.ts"
 import * as KeyFile from "./KeyFile.ts"
 
-export { PeerFolderRefused } from "./internal/peerFile.ts"
+export { PeerFolderRefused } from "./peerFile.ts"
 
 /**
  * Where a peer stores its identity, and where it finds its cloud.
  *
  * @category models
- * @since 0.1.0
  */
 export interface PeerLocation {
   readonly folder: string
@@ -78,7 +77,6 @@ const checkLocation = Options.checker("NodePeer.layerClient", locationTable, set
  * existing peer that missed a rotation of the cloud key. The peer keeps its identity.
  *
  * @category constructors
- * @since 0.1.0
  */
 export const enrol = Effect.fnUntraced(
   function* (text: string, options: PeerLocation & { readonly again?: boolean }) {
@@ -123,7 +121,6 @@ export const enrol = Effect.fnUntraced(
  * `services`: what other peers may call. The layer requires a handler for each.
  *
  * @category layers
- * @since 0.1.0
  */
 export const layer = <Rpcs extends Rpc.Any = never>(
   options: PeerLocation & PeerOptions & { readonly services?: RpcGroup.RpcGroup<Rpcs> | undefined }
@@ -151,7 +148,6 @@ export const layer = <Rpcs extends Rpc.Any = never>(
  * Provides only the `Client` of an enrolled peer. Works even while another process runs the peer.
  *
  * @category layers
- * @since 0.1.0
  */
 export const layerClient = (
   location: PeerLocation

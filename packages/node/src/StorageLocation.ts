@@ -1,9 +1,9 @@
 /** Opens the storage that `DISTRI_STORAGE` or a command names: a folder, or `s3://BUCKET/PREFIX`. */
-import type { Storage } from "@distri/core/storage/Storage"
+import type { Storage } from "@distri/database/protocol/storage/Storage"
 import * as Effect from "effect/Effect"
 import type * as Layer from "effect/Layer"
 import * as FolderStorage from "./FolderStorage.ts"
-import * as Bucket from "./internal/s3/bucket.ts"
+import * as Bucket from "./s3/bucket.ts"
 
 /** In a variable, so that a bundler does not look for this optional package. */
 const awsClient = ["@aws-sdk", "client-s3"].join("/")

@@ -10,23 +10,23 @@
  *
  * Each thread imports that module again, and builds the handler's layer. The main thread never builds it.
  */
-import * as Options from "@distri/core/Options"
-import * as Parts from "@distri/core/rpc/codec/Parts"
-import { Load } from "@distri/core/rpc/Load"
-import * as Service from "@distri/core/rpc/Service"
-import { StandIn } from "@distri/core/storage/Storage"
-import { namesOf, type Program } from "@distri/core/threads/runner"
-import * as ThreadPool from "@distri/core/threads/ThreadPool"
+import * as Options from "@distri/rpc/base/Options"
+import * as Parts from "@distri/rpc/codec/values/Parts"
+import { Load } from "@distri/rpc/base/Load"
+import * as Service from "@distri/rpc/service/Service"
+import { StandIn } from "@distri/database/protocol/storage/Storage"
+import { namesOf, type Program } from "@distri/rpc/threads/runner"
+import * as ThreadPool from "@distri/rpc/threads/ThreadPool"
 import * as ByteSize from "effect/ByteSize"
 import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
 import * as Rpc from "effect/rpc/Rpc"
-import { coresOfProcess, memoryLimitBytes } from "./internal/processLimits.ts"
-import { offerToThread } from "./internal/threads/inThread.ts"
-import * as MemoryBudget from "./internal/threads/pure/MemoryBudget.ts"
-import { makeSpawn, whyNoProcesses } from "./internal/threads/spawn.ts"
+import { coresOfProcess, memoryLimitBytes } from "./process/processLimits.ts"
+import { offerToThread } from "./threads/inThread.ts"
+import * as MemoryBudget from "./threads/pure/MemoryBudget.ts"
+import { makeSpawn, whyNoProcesses } from "./threads/spawn.ts"
 
 /** @category models */
 export interface ThreadsOptions {

@@ -13,13 +13,13 @@
  * - A connection counts towards the transport's `connectionsMax` once it is accepted, before its handshake.
  * - A listener answers handshakes only after its `run` is called. Until then a dial to it waits.
  */
-import type * as Address from "@distri/core/transport/Address"
-import { ListenFailed, Transport } from "@distri/core/transport/Transport"
+import type * as Address from "@distri/rpc/transport/Address"
+import { ListenFailed, Transport } from "@distri/rpc/transport/Transport"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
-import * as Credentials from "./internal/credentials.ts"
-import * as Keyring from "./internal/keyring.ts"
-import * as TlsSockets from "./internal/tlsSockets.ts"
+import * as Credentials from "./credentials.ts"
+import * as Keyring from "./keyring.ts"
+import * as TlsSockets from "./tlsSockets.ts"
 import type { Key } from "./KeyFile.ts"
 
 const make = Effect.fnUntraced(function* (key: Key) {
@@ -58,7 +58,6 @@ const clientCannotListen = (address: Address.Address, name: string) =>
  * dial.
  *
  * @category layers
- * @since 0.1.0
  */
 export const layer = (key: Key): Layer.Layer<Transport> =>
   Layer.merge(Layer.effect(Transport, make(key)), Keyring.layerKey(key))

@@ -1,7 +1,7 @@
 /** Whole nodes over TLS whose cloud keys differ: on purpose while the key is replaced, or by mistake. */
-import { Client } from "@distri/core/client/Client"
-import { CloudNode } from "@distri/core/cloud/CloudNode"
-import { Load } from "@distri/core/rpc/Load"
+import { Client } from "@distri/core/Client"
+import { CloudNode } from "@distri/core/CloudNode"
+import { Load } from "@distri/rpc/base/Load"
 import { assert, it } from "@effect/vitest"
 import * as Context from "effect/Context"
 import * as SecureRandom from "effect/crypto/SecureRandom"

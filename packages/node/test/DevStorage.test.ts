@@ -1,8 +1,8 @@
 /** Which storage a node takes under `distri dev`. */
 import { CloudNode, type CloudNodeOptions, Storage } from "@distri/core"
-import { Extension } from "@distri/core/cloud/Extension"
-import { NodeStorage } from "@distri/core/storage/NodeStorage"
-import { storageUnderDev, type UnderDev } from "@distri/core/storage/underDev"
+import { Extension } from "@distri/features/node/Extension"
+import { NodeStorage } from "@distri/database/protocol/storage/NodeStorage"
+import { storageUnderDev, type UnderDev } from "@distri/database/protocol/storage/underDev"
 import { assert, it } from "@effect/vitest"
 import { Effect, Layer, Logger, Stream } from "effect"
 import { RpcGroup } from "effect/rpc"
@@ -10,8 +10,8 @@ import { mkdirSync, writeFileSync } from "node:fs"
 import { Base } from "../../harness/cloud.ts"
 import { newFolder } from "../../harness/newFolder.ts"
 import * as FolderStorage from "../src/FolderStorage.ts"
-import { Environment } from "../src/internal/machine.ts"
-import { readForNode, type Settings } from "../src/internal/settings.ts"
+import { Environment } from "../src/machine.ts"
+import { readForNode, type Settings } from "../src/settings.ts"
 
 it.live(
   "[SO10] under `distri dev` a node takes a folder that it is given, and no other storage",

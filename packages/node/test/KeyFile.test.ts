@@ -4,7 +4,7 @@ import * as crypto from "node:crypto"
 import * as fs from "node:fs"
 import * as path from "node:path"
 import { newFolder } from "../../harness/newFolder.ts"
-import * as Certificate from "../src/internal/certificate.ts"
+import * as Certificate from "../src/certificate.ts"
 import * as KeyFile from "../src/KeyFile.ts"
 
 const [one, two, three] = [1, 2, 3].map((byte) => Buffer.alloc(32, byte).toString("base64"))

@@ -1,4 +1,4 @@
-import { Disk } from "@distri/core/log/storage/Disk"
+import { Disk } from "@distri/log/storage/Disk"
 import { assert, it, vi } from "@effect/vitest"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"

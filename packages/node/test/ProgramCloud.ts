@@ -1,8 +1,8 @@
 /** A cloud of three processes of one program, with a key and data folders, and a client of it. */
-import { Client } from "@distri/core/client/Client"
-import { StatsService } from "@distri/core/cloud/PublicServices"
-import { leaderOf, type Stats } from "@distri/core/cloud/Stats"
-import { Address } from "@distri/core/transport/Address"
+import { Client } from "@distri/core/Client"
+import { StatsService } from "@distri/features/monitoring/PublicServices"
+import { leaderOf, type Stats } from "@distri/features/monitoring/Stats"
+import { Address } from "@distri/rpc/transport/Address"
 import * as Console from "effect/Console"
 import * as Context from "effect/Context"
 import * as Deferred from "effect/Deferred"

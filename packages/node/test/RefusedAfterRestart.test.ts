@@ -1,8 +1,8 @@
 /** Refused names stay refused after nodes restart from disk. */
 // @module-tag long
-import { Disk } from "@distri/core/log/storage/Disk"
-import { Allow, Refuse } from "@distri/core/cloud/AccessServices"
-import * as MemoryTransport from "@distri/core/transport/MemoryTransport"
+import { Disk } from "@distri/log/storage/Disk"
+import { Allow, Refuse } from "@distri/features/admin/AccessServices"
+import * as MemoryTransport from "@distri/rpc/transport/MemoryTransport"
 import { assert } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"

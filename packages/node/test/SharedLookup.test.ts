@@ -3,8 +3,8 @@ import { assert, it } from "@effect/vitest"
 import { Effect, Fiber, Layer } from "effect"
 import type { lookup } from "node:dns"
 import { DistriNode, TcpTransport } from "../src/index.ts"
-import { Lookup } from "../src/internal/machine.ts"
-import { make } from "../src/internal/sharedLookup.ts"
+import { Lookup } from "../src/machine.ts"
+import { make } from "../src/sharedLookup.ts"
 
 /** A resolver whose lookups run until the test ends them. */
 const makeResolver = () => {

@@ -1,13 +1,13 @@
 // @module-tag long
 import { Backup, CloudNode } from "@distri/core"
-import { StandIn } from "@distri/core/storage/Storage"
+import { StandIn } from "@distri/database/protocol/storage/Storage"
 import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Stream from "effect/Stream"
 import { readdirSync } from "node:fs"
 import { newFolder } from "../../harness/newFolder.ts"
-import * as Sim from "../../simulation/src/program/Sim.ts"
+import * as Sim from "../../simulation/src/Sim.ts"
 import * as FolderStorage from "../src/FolderStorage.ts"
 
 it.live("[SO4] [BK12] a good backup stays while nodes crash and the storage fails", () =>

@@ -13,8 +13,8 @@ import { newFolder } from "../../harness/newFolder.ts"
 import { long } from "../../harness/tags.ts"
 import { tests } from "../../simulation/src/contract/StorageContract.ts"
 import * as FolderStorage from "../src/FolderStorage.ts"
-import { Environment } from "../src/internal/machine.ts"
-import { readForNode } from "../src/internal/settings.ts"
+import { Environment } from "../src/machine.ts"
+import { readForNode } from "../src/settings.ts"
 import * as S3 from "../src/S3.ts"
 
 beforeAll(() => void vi.stubEnv("AWS_EC2_METADATA_DISABLED", "true"))

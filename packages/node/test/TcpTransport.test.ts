@@ -1,6 +1,6 @@
 import { assert, it } from "@effect/vitest"
-import { type Connection, Transport } from "@distri/core/transport/Transport"
-import * as Address from "@distri/core/transport/Address"
+import { type Connection, Transport } from "@distri/rpc/transport/Transport"
+import * as Address from "@distri/rpc/transport/Address"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"

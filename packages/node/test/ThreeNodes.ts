@@ -1,7 +1,7 @@
 /** A cloud of three node processes with data on this machine's disk, and clients that write to it. */
-import { Client } from "@distri/core/client/Client"
-import { GetDocument } from "@distri/core/database/node/DatabaseServices"
-import type { Address } from "@distri/core/transport/Address"
+import { Client } from "@distri/core/Client"
+import { GetDocument } from "@distri/database/node/DatabaseServices"
+import type { Address } from "@distri/rpc/transport/Address"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"

@@ -1,6 +1,6 @@
 import { describe, it } from "@effect/vitest"
-import { Transport } from "@distri/core/transport/Transport"
-import * as Address from "@distri/core/transport/Address"
+import { Transport } from "@distri/rpc/transport/Transport"
+import * as Address from "@distri/rpc/transport/Address"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as crypto from "node:crypto"
@@ -12,7 +12,7 @@ import {
   receiveCount
 } from "../../simulation/src/contract/transport/harness.ts"
 import { transportContract } from "../../harness/TransportContract.ts"
-import * as Credentials from "../src/internal/credentials.ts"
+import * as Credentials from "../src/credentials.ts"
 import * as KeyFile from "../src/KeyFile.ts"
 import * as TlsTransport from "../src/TlsTransport.ts"
 import { knowing } from "./names.ts"

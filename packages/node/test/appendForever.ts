@@ -1,8 +1,8 @@
 /**
  * A process for NodeDisk.test.ts: appends to the log in a folder, and reports each index once it is durable.
  */
-import { LogId } from "@distri/core/log/ReplicatedLog"
-import * as DiskStorage from "@distri/core/log/storage/DiskStorage"
+import { LogId } from "@distri/log/protocol/ReplicatedLog"
+import * as DiskStorage from "@distri/log/storage/DiskStorage"
 import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
 import * as fs from "node:fs"

@@ -1,6 +1,6 @@
 /** Builds a unique index under writes on real processes, and kills the leader halfway: `pnpm check build`. */
 import { type Address, Collection } from "@distri/core"
-import { ExplainQuery, ReadCollection } from "@distri/core/database/node/DatabaseServices"
+import { ExplainQuery, ReadCollection } from "@distri/database/node/DatabaseServices"
 import { Effect, Schedule, Schema } from "effect"
 import assert from "node:assert/strict"
 import { parsed, wholeOf } from "../../harness/commandLine.ts"

@@ -1,7 +1,7 @@
 /** Compares the encryption of outcomes with the GCM of Node.js. */
 import { assert, it } from "@effect/vitest"
 import * as crypto from "node:crypto"
-import * as Gcm from "../src/internal/gcm.ts"
+import * as Gcm from "../src/gcm.ts"
 
 const textOf = (length: number, at: number) =>
   Array.from({ length }, (_, index) => ["a", "ü", "\0", "😀", "z"][(index * at) % 5]).join("")

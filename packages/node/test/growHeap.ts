@@ -5,7 +5,7 @@ import { constants, PerformanceObserver } from "node:perf_hooks"
 import * as v8 from "node:v8"
 import * as vm from "node:vm"
 import { Worker } from "node:worker_threads"
-import { start } from "../src/internal/majorCollections.ts"
+import { start } from "../src/process/majorCollections.ts"
 
 const mebibyte = 2 ** 20
 const mainBefore = os.getPriority()

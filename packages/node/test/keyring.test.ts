@@ -1,12 +1,12 @@
 /** Where the secrets of a node come from, and their stored format. */
-import { Keyring } from "@distri/core/functions/Keyring"
+import { Keyring } from "@distri/functions/Keyring"
 import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Logger from "effect/Logger"
 import { readdirSync, statSync, writeFileSync } from "node:fs"
 import { newFolder } from "../../harness/newFolder.ts"
 import { DistriNode } from "../src/index.ts"
-import { Environment } from "../src/internal/machine.ts"
+import { Environment } from "../src/machine.ts"
 
 const secretsWith = (env: Record<string, string>) =>
   Keyring.useSync((keyring) => keyring()).pipe(

@@ -3,8 +3,8 @@ import { execFile } from "node:child_process"
 import { getPriority } from "node:os"
 import { join } from "node:path"
 import { promisify } from "node:util"
-import { settingsFor } from "../src/internal/majorCollections.ts"
-import { maySet } from "../src/internal/v8Flags.ts"
+import { settingsFor } from "../src/process/majorCollections.ts"
+import { maySet } from "../src/process/v8Flags.ts"
 
 const mebibyte = 2 ** 20
 

@@ -2,7 +2,7 @@
 import * as Layer from "effect/Layer"
 import type { lookup, LookupAddress } from "node:dns"
 import * as net from "node:net"
-import { Lookup } from "../src/internal/machine.ts"
+import { Lookup } from "../src/machine.ts"
 
 type Done = (error: Error | null, found: ReadonlyArray<LookupAddress>) => void
 

@@ -1,11 +1,11 @@
 import { assert, it, vi } from "@effect/vitest"
 import * as Effect from "effect/Effect"
-import * as Memory from "../src/internal/memory.ts"
+import * as Memory from "../src/process/memory.ts"
 import {
   findOldSpaceLimitBytes,
   usableCores,
   usableMemoryBytes
-} from "../src/internal/processLimits.ts"
+} from "../src/process/processLimits.ts"
 
 const mebibyte = 1024 * 1024
 

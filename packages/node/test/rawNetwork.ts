@@ -1,4 +1,4 @@
-import type { Address } from "@distri/core/transport/Address"
+import type { Address } from "@distri/rpc/transport/Address"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import type * as Scope from "effect/Scope"

@@ -1,7 +1,7 @@
 import { assert, it } from "@effect/vitest"
 import { globSync, readFileSync } from "node:fs"
 import { join } from "node:path"
-import { maySet } from "../src/internal/v8Flags.ts"
+import { maySet } from "../src/process/v8Flags.ts"
 
 const node24 = { v8: "13.6.233.17-node.53" }
 
@@ -28,8 +28,8 @@ it.each([
 
 it("[LI37] only one file sets flags", () => {
   const cwd = join(import.meta.dirname, "../..")
-  const setters = globSync("!(benchmarks)/src/**/*.ts", { cwd }).filter((file) =>
+  const setters = globSync("*/src/**/*.ts", { cwd }).filter((file) =>
     readFileSync(join(cwd, file), "utf8").includes("setFlagsFromString")
   )
-  assert.deepEqual(setters, [join("node/src/internal/v8Flags.ts")])
+  assert.deepEqual(setters, [join("node/src/process/v8Flags.ts")])
 })

@@ -1,13 +1,13 @@
 /** Backs up and restores a database in PostgreSQL as a stream, without a node. `distri engine copy` uses this. */
-import type * as Backup from "@distri/core/database/node/Backup"
+import type * as Backup from "@distri/features/backup/Backup"
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
-import { take as takeFrom } from "./internal/backup.ts"
-import * as Restore from "./internal/restore.ts"
-import * as Schema from "./internal/server/schema.ts"
-import { connect } from "./internal/server/single.ts"
-import { PostgresError, type PostgresOptions } from "./PostgresOptions.ts"
+import { take as takeFrom } from "./backup.ts"
+import * as Restore from "./restore.ts"
+import * as Schema from "./server/schema.ts"
+import { connect } from "./server/single.ts"
+import { PostgresError, type PostgresOptions } from "./server/PostgresOptions.ts"
 
 /**
  * Streams a backup with every write that was acknowledged before the call.

@@ -1,4 +1,4 @@
-import * as Backup from "@distri/core/database/node/Backup"
+import * as Backup from "@distri/features/backup/Backup"
 import * as Snapshot from "@distri/store/snapshot/Snapshot"
 import { digest } from "@distri/store/state/Digest"
 import * as State from "@distri/store/state/State"

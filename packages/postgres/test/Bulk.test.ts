@@ -1,7 +1,7 @@
 /** The round trips of bulk work. Each bound is far below the number of documents. */
 // @module-tag long
 import { Collection, db } from "@distri/core"
-import { EditDocuments, type Load } from "../../core/src/cloud/BulkEditServices.ts"
+import { EditDocuments, type Load } from "../../features/src/admin/BulkEditServices.ts"
 import * as Packed from "@distri/store/value/Packed"
 import type { Fields } from "@distri/store/value/Value"
 import { assert } from "@effect/vitest"
@@ -11,12 +11,12 @@ import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import { vi } from "vitest"
 import { bodyOf } from "../../core/test/functions/mutations.ts"
-import { Migrate } from "../../core/src/cloud/DataServices.ts"
-import { CascadedMax } from "../../core/src/functions/references/cascade.ts"
-import { Cascades, markerId } from "../../core/src/functions/references/storage.ts"
+import { Migrate } from "../../features/src/upgrades/DataServices.ts"
+import { CascadedMax } from "../../functions/src/references/cascade.ts"
+import { Cascades, markerId } from "../../functions/src/references/storage.ts"
 import type { Postgres } from "../../harness/postgres/Postgres.ts"
 import { withSharedServer } from "../../harness/postgres/sharedServer.ts"
-import { Run } from "../src/internal/run.ts"
+import { Run } from "../src/run.ts"
 import { inShop, type Shop, until } from "./shop.ts"
 
 const test = withSharedServer()

@@ -1,6 +1,6 @@
 /** Patched pages beside a plain map. */
 import { assert, it } from "@effect/vitest"
-import { type CurrentPage, RecentChanges, WrittenKeys } from "../src/internal/currentPages.ts"
+import { type CurrentPage, RecentChanges, WrittenKeys } from "../src/currentPages.ts"
 
 const storedOf = (key: string, rev: number): any => ({ document: { key }, rev, footprint: 100 })
 const keysOf = ({ document }: any) => [document.key]

@@ -1,18 +1,19 @@
-import { Collection } from "@distri/core"
-import { Load } from "@distri/core/rpc/Load"
 import { assert, it } from "@effect/vitest"
-import { ReplicatedLog } from "@distri/core/log/ReplicatedLog"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
+import { Collection } from "@distri/core"
+import { Load } from "@distri/rpc/base/Load"
+import { ReplicatedLog } from "@distri/log/protocol/ReplicatedLog"
 import { Base, startClient, startNode } from "../../harness/cloud.ts"
 import { skipOrFail } from "../../harness/missingProgram.ts"
 import { PostgresEngine } from "../src/index.ts"
 import { simulated } from "../../harness/simulated.ts"
-import * as Pruner from "../src/internal/pruner.ts"
-import { kinds } from "../src/internal/sql/prune.ts"
-import * as Server from "../src/internal/server.ts"
+import * as Pruner from "../src/pruner.ts"
+import { kinds } from "../src/sql/prune.ts"
+import * as Server from "../src/server/server.ts"
+import type { Send } from "../src/sql/statements.ts"
 import * as Postgres from "../../harness/postgres/Postgres.ts"
 import { long } from "../../harness/tags.ts"
 
@@ -166,7 +167,7 @@ long(withServer)("[PG7] builds an index beyond the budget of the heap", function
 simulated("[PG74] a kind of pruning that fails, or never ends, holds up no other", () =>
   Effect.gen(function* () {
     const turns: Array<unknown> = []
-    const send: Server.Send = ([, statement]) => {
+    const send: Send = ([, statement]) => {
       const [kind] = statement!.params!
       if (kind !== turns.at(-1)) turns.push(kind)
       const isLeft = kind === "history" && !turns.includes("sessions")

@@ -2,7 +2,7 @@
  * The commands that make a database with one of everything, and the means to apply them to both engines. The dumps in
  * `format/` hold the result of `commands`, so those must stay as they are.
  */
-import * as Backup from "@distri/core/database/node/Backup"
+import * as Backup from "@distri/features/backup/Backup"
 import { applyBatch } from "@distri/store/apply/apply"
 import type { Command, Operation, Sender } from "@distri/store/command/Command"
 import { fingerprint } from "@distri/store/command/validate"
@@ -13,9 +13,9 @@ import type { LogIndex, LogTime } from "@distri/store/value/LogIndex"
 import type { Document, Fields } from "@distri/store/value/Value"
 import { assert } from "@effect/vitest"
 import * as Effect from "effect/Effect"
-import * as PostgresBackup from "../src/internal/backup.ts"
-import * as Engine from "../src/internal/engine.ts"
-import * as Server from "../src/internal/server.ts"
+import * as PostgresBackup from "../src/backup.ts"
+import * as Engine from "../src/engine.ts"
+import * as Server from "../src/server/server.ts"
 
 /** The log time of every command. */
 export const timeMs = Date.UTC(2026, 11, 1)

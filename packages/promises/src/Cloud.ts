@@ -10,19 +10,20 @@
  * A promise rejects, and a loop throws, with the typed error itself.
  */
 /// <reference lib="esnext.disposable" preserve="true" />
-import type { CallError } from "@distri/core/client/CallError"
-import type * as Core from "@distri/core/client/Client"
-import type { Stats } from "@distri/core/cloud/Stats"
-import type { Collection, DocumentSchema } from "@distri/core/database/collection/Collection"
-import type { TransactionOptions } from "@distri/core/database/collection/Transaction"
-import type * as Query from "@distri/core/functions/Query"
-import type { NodeView } from "@distri/core/nodes/NodeTable"
-import type { BlobLike, OnlyFile } from "@distri/core/rpc/files"
-import type * as Service from "@distri/core/rpc/Service"
-import type * as User from "@distri/core/rpc/User"
 import type * as Layer from "effect/Layer"
 import type * as Schema from "effect/Schema"
 import type * as Stream from "effect/Stream"
+import type { CallError } from "@distri/rpc/calls/CallError"
+import type * as Core from "@distri/core/Client"
+import type { Stats } from "@distri/features/monitoring/Stats"
+import type { Collection, DocumentSchema } from "@distri/database/collection/schema/Definition"
+import type { TransactionOptions } from "@distri/database/collection/Transaction"
+import type * as Query from "@distri/functions/Query"
+import type { NodeView } from "@distri/rpc/nodes/NodeTable"
+import type { BlobLike, OnlyFile } from "@distri/rpc/service/files"
+import type * as Service from "@distri/rpc/service/Service"
+import type * as User from "@distri/rpc/service/User"
+import type { CallOptions as OptionsOfCall } from "@distri/rpc/calls/CallOptions"
 import type {
   Abortable,
   CloudCollection,
@@ -75,7 +76,7 @@ export interface LiveOptions extends Abortable {
 }
 
 /** @category models */
-export interface CallOptions extends Core.CallOptions, LiveOptions {}
+export interface CallOptions extends OptionsOfCall, LiveOptions {}
 
 /** @category models */
 export interface Cloud {

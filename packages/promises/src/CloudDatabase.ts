@@ -2,31 +2,24 @@
  * The database, for code without Effect. The methods are those of `CollectionClient`, `Documents` and
  * `Transaction`, which describe them. An `Option` is its value or `undefined` here.
  */
-import type { FullClient } from "@distri/core/client/Client"
-import type { Collection, DocumentSchema } from "@distri/core/database/collection/Collection"
+import type * as Effect from "effect/Effect"
+import type * as Option from "effect/Option"
+import type * as Stream from "effect/Stream"
+import type { FullClient } from "@distri/core/client/protocol/ClientMembers"
+import type { Collection, DocumentSchema } from "@distri/database/collection/schema/Definition"
 import type {
   CollectionClient,
   DecodedPage,
   QueryOf
-} from "@distri/core/database/collection/CollectionClient"
-import type { DocumentDecodeError } from "@distri/core/database/collection/CollectionError"
-import type {
-  Aggregated,
-  ReadOptions,
-  WindowOptions
-} from "@distri/core/database/protocol/Documents"
-import type {
-  Transaction,
-  TransactionCollection
-} from "@distri/core/database/collection/Transaction"
-import type * as Typed from "@distri/core/database/collection/TypedQueries"
-import type { Returned, Returning } from "@distri/core/database/collection/TypedUpdate"
+} from "@distri/database/collection/CollectionClient"
+import type { DocumentDecodeError } from "@distri/database/collection/schema/CollectionError"
+import type { Aggregated, ReadOptions, WindowOptions } from "@distri/database/protocol/Documents"
+import type { Transaction, TransactionCollection } from "@distri/database/collection/Transaction"
+import type * as Typed from "@distri/database/collection/TypedQueries"
+import type { Returned, Returning } from "@distri/database/collection/TypedUpdate"
 import type { Written } from "@distri/store/command/Result"
 import type { FilterOf, PathOf } from "@distri/store/filter/TypedFilter"
-import type * as Effect from "effect/Effect"
-import type * as Option from "effect/Option"
-import type * as Stream from "effect/Stream"
-import type { CollectionMethods, DocumentsMethods } from "./internal/methods.ts"
+import type { CollectionMethods, DocumentsMethods } from "./methods.ts"
 
 /** @category models */
 export interface Abortable {

@@ -1,6 +1,6 @@
 /** The public API outside Node.js, where there is no TCP. In Node.js, `node.ts` takes its place. */
 import type { Connect } from "./Cloud.ts"
-import { connectWith } from "./internal/connect.ts"
+import { connectWith } from "./connect.ts"
 
 export type * from "./Cloud.ts"
 export type * from "./CloudDatabase.ts"

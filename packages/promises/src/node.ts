@@ -1,10 +1,10 @@
 /** The public API in Node.js: that of `index.ts`, with connections to nodes. */
-import { Client } from "@distri/core/client/Client"
+import { Client } from "@distri/core/Client"
 import { simulatedProcess } from "@distri/core/cloud/Simulator"
 import * as DistriNode from "@distri/node/DistriNode"
 import * as Layer from "effect/Layer"
 import type { Connect } from "./Cloud.ts"
-import { connectWith } from "./internal/connect.ts"
+import { connectWith } from "./connect.ts"
 
 // The `node` export condition selects this file or `index.ts`, so both must export the same names and types.
 export type * from "./Cloud.ts"

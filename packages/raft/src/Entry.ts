@@ -10,7 +10,6 @@ import type { LogIndex, LogTime, Term } from "./LogIndex.ts"
  * - `noop`: the first entry of a leader, without data. It repeats the time of the entry before it.
  *
  * @category models
- * @since 0.1.0
  */
 export interface Entry {
   readonly term: Term

@@ -29,7 +29,6 @@ import type { SnapshotMeta } from "./SnapshotMeta.ts"
  *   vote requests while it has a leader; after this event it answers them.
  *
  * @category models
- * @since 0.1.0
  */
 export type Event =
   | { readonly _tag: "Ticked" }

@@ -8,7 +8,6 @@ import type { LogIndex, Term } from "./LogIndex.ts"
  * atomically with those entries.
  *
  * @category models
- * @since 0.1.0
  */
 export interface HardState {
   readonly term: Term

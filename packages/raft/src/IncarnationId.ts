@@ -6,7 +6,6 @@
  * The brand is optional: a plain string is accepted as an id.
  *
  * @category models
- * @since 0.1.0
  */
 export type IncarnationId = string & { readonly "~kind"?: "IncarnationId" }
 

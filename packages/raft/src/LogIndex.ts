@@ -10,7 +10,6 @@ type BrandedNumber<Name extends string> = number & { readonly "~kind"?: Name }
  * The position of an entry, from 1 to 2^53 - 1. Index 0 means "before the first entry".
  *
  * @category models
- * @since 0.1.0
  */
 export type LogIndex = BrandedNumber<"LogIndex">
 
@@ -18,7 +17,6 @@ export type LogIndex = BrandedNumber<"LogIndex">
  * The number of an election. Each term has at most one leader (Raft §5.1); 0 is before all elections.
  *
  * @category models
- * @since 0.1.0
  */
 export type Term = BrandedNumber<"Term">
 
@@ -26,6 +24,5 @@ export type Term = BrandedNumber<"Term">
  * Milliseconds since 1970 on the leader's clock. Never decreases along the log.
  *
  * @category models
- * @since 0.1.0
  */
 export type LogTime = BrandedNumber<"LogTime">

@@ -122,7 +122,6 @@ export interface ReadIndexResp extends Header {
  * Any message between the nodes of one cloud.
  *
  * @category models
- * @since 0.1.0
  */
 export type Message =
   | App

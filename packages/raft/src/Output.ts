@@ -11,7 +11,6 @@ import type { SnapshotMeta } from "./SnapshotMeta.ts"
  * term.
  *
  * @category models
- * @since 0.1.0
  */
 export type Role = "follower" | "preCandidate" | "candidate" | "leader"
 
@@ -24,7 +23,6 @@ export type Role = "follower" | "preCandidate" | "candidate" | "leader"
  * all earlier ones are durable.
  *
  * @category models
- * @since 0.1.0
  */
 export interface Batch {
   /** The sequence number, which begins at 1 each time the process starts. */
@@ -71,7 +69,6 @@ export type RefusalReason =
  * - `status`: set only if the role, leader or term has changed.
  *
  * @category models
- * @since 0.1.0
  */
 export interface Output {
   readonly messages: ReadonlyArray<Message>

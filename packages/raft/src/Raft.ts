@@ -39,7 +39,6 @@ declare const brand: unique symbol
  * A node. Its state is private: `view` shows it, `step` changes it.
  *
  * @category models
- * @since 0.1.0
  */
 export interface Raft {
   readonly [brand]: State
@@ -51,7 +50,6 @@ const stateOf = (raft: Raft): State => raft as unknown as State
  * Creates a node from the state restored from disk. The node starts as a follower without a known leader.
  *
  * @category constructors
- * @since 0.1.0
  */
 export const make = (config: RaftConfig, restored: Restored): Raft =>
   new State(config, restored) as unknown as Raft
@@ -61,7 +59,6 @@ export const make = (config: RaftConfig, restored: Restored): Raft =>
  * a rule of Raft is violated, `step` throws `InvariantViolation` and the node must stop.
  *
  * @category protocols
- * @since 0.1.0
  */
 export const step = (raft: Raft, event: Event, env: { readonly random: () => number }): void => {
   const state = stateOf(raft)
@@ -106,7 +103,6 @@ export const step = (raft: Raft, event: Event, env: { readonly random: () => num
  * Whether `take` would return anything.
  *
  * @category protocols
- * @since 0.1.0
  */
 export const hasOutput = (raft: Raft): boolean => Take.hasOutput(stateOf(raft))
 
@@ -114,7 +110,6 @@ export const hasOutput = (raft: Raft): boolean => Take.hasOutput(stateOf(raft))
  * Returns the combined output of all events since the last `take`.
  *
  * @category protocols
- * @since 0.1.0
  */
 export const take = (raft: Raft): Output => Take.take(stateOf(raft))
 
@@ -122,7 +117,6 @@ export const take = (raft: Raft): Output => Take.take(stateOf(raft))
  * Encodes the private state canonically: equal states give equal bytes. For tests of determinism (RA17).
  *
  * @category protocols
- * @since 0.1.0
  */
 export const encode = (raft: Raft): Uint8Array => encodeState(stateOf(raft))
 
@@ -130,6 +124,5 @@ export const encode = (raft: Raft): Uint8Array => encodeState(stateOf(raft))
  * Returns a read-only view of the state. The view is not a copy, so read it before the next `step`.
  *
  * @category models
- * @since 0.1.0
  */
 export const view = (raft: Raft): RaftView => stateOf(raft)

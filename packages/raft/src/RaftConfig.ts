@@ -7,7 +7,6 @@ import { invariant } from "./invariant.ts"
  * tick is one `Ticked` event.
  *
  * @category configuration
- * @since 0.1.0
  */
 export interface RaftConfig {
   readonly id: IncarnationId
@@ -66,7 +65,6 @@ export interface RaftConfig {
  * The defaults of all fields but the id.
  *
  * @category configuration
- * @since 0.1.0
  */
 export const defaults: Omit<RaftConfig, "id"> = {
   heartbeatTicks: 1,

@@ -47,7 +47,6 @@ export interface ProgressView {
  * The state of a node, for status pages and tests. The view is not a copy: read it before the next `step`.
  *
  * @category models
- * @since 0.1.0
  */
 export interface RaftView {
   readonly id: IncarnationId

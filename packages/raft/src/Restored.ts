@@ -9,7 +9,6 @@ import type { SnapshotMeta } from "./SnapshotMeta.ts"
  * entries after the snapshot are returned again in `Output.commits`.
  *
  * @category models
- * @since 0.1.0
  */
 export interface Restored {
   readonly hardState: HardState
@@ -24,7 +23,6 @@ export interface Restored {
  * provides the configuration to which the membership changes in the log apply.
  *
  * @category constructors
- * @since 0.1.0
  */
 export const bootstrapState = (configuration: Configuration): Restored => ({
   hardState: { term: 1, vote: undefined, commit: 1 },
@@ -37,7 +35,6 @@ export const bootstrapState = (configuration: Configuration): Restored => ({
  * members and waits for a leader to contact it.
  *
  * @category constructors
- * @since 0.1.0
  */
 export const joining: Restored = {
   hardState: { term: 0, vote: undefined, commit: 0 },

@@ -7,7 +7,6 @@ import type { Configuration } from "./membership/Configuration.ts"
  * application state at index 1 and term 1 (`bootstrapState` in `Restored.ts`).
  *
  * @category models
- * @since 0.1.0
  */
 export interface SnapshotMeta {
   /** The last entry that the snapshot replaces. `term` and `time` are those of that entry. */

@@ -5,10 +5,10 @@
  * better-auth's client does not notice that a session has ended on another device. The cloud does, and refuses
  * the page's queries. A rule refuses in the same way, so a refusal only makes the client ask again (AC41).
  */
-import * as Options from "@distri/core/Options"
+import * as Options from "@distri/rpc/base/Options"
 import * as Predicate from "effect/Predicate"
 import { createElement, type ReactNode, useEffect, useState } from "react"
-import { useStore } from "./internal/context.ts"
+import { useStore } from "./context.ts"
 import { DistriProvider } from "./Provider.ts"
 
 interface Session {

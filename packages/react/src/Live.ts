@@ -1,16 +1,16 @@
 "use client"
 /** The hooks that follow the cloud. On a server they return their first state, and connect to nothing. */
-import type { CallError } from "@distri/core/client/CallError"
+import type { CallError } from "@distri/rpc/calls/CallError"
 import { type More, paged, type WithPages } from "@distri/core/client/paged"
-import type * as Query from "@distri/core/functions/Query"
-import type * as Service from "@distri/core/rpc/Service"
+import type * as Query from "@distri/functions/Query"
+import type * as Service from "@distri/rpc/service/Service"
 import * as Effect from "effect/Effect"
 import { constVoid } from "effect/Function"
 import { useCallback, useEffect, useMemo, useState, useSyncExternalStore } from "react"
-import type { ConnectionState } from "./internal/connection.ts"
-import { useStore } from "./internal/context.ts"
-import { Churn } from "./internal/pure/Churn.ts"
-import { keyOf } from "./internal/Store.ts"
+import type { ConnectionState } from "./connection.ts"
+import { useStore } from "./context.ts"
+import { Churn } from "./pure/Churn.ts"
+import { keyOf } from "./Store.ts"
 
 /** After a failure the query is still followed, so a value may come again. @category models */
 export type Live<A, E> =

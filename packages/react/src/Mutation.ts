@@ -1,16 +1,16 @@
 "use client"
 /** The hook that calls the cloud, and shows a write before the cloud has it. */
-import type { CallError } from "@distri/core/client/CallError"
-import type { CallOptions } from "@distri/core/client/Client"
-import type * as Query from "@distri/core/functions/Query"
-import * as Options from "@distri/core/Options"
-import type * as Service from "@distri/core/rpc/Service"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import { useCallback, useInsertionEffect, useRef, useState } from "react"
-import { useStore } from "./internal/context.ts"
-import type { Update } from "./internal/pure/Overlay.ts"
-import { errorOf, type Store } from "./internal/Store.ts"
+import type { CallError } from "@distri/rpc/calls/CallError"
+import type { CallOptions } from "@distri/rpc/calls/CallOptions"
+import type * as Query from "@distri/functions/Query"
+import * as Options from "@distri/rpc/base/Options"
+import type * as Service from "@distri/rpc/service/Service"
+import { useStore } from "./context.ts"
+import type { Update } from "./pure/Overlay.ts"
+import { errorOf, type Store } from "./Store.ts"
 
 /** @category models */
 export interface MutationOptions<Payload> {

@@ -1,15 +1,15 @@
 "use client"
 /** The hook that puts a page into a room. */
 import { joinRoom, nextState, type Others, type SetState } from "@distri/core/client/joinRoom"
-import type * as Presence from "@distri/core/functions/Presence"
-import { definitionOf } from "@distri/core/functions/protocol/PresenceService"
+import type * as Presence from "@distri/functions/Presence"
+import { definitionOf } from "@distri/functions/protocol/PresenceService"
 import * as Effect from "effect/Effect"
 import { constVoid } from "effect/Function"
 import type * as Result from "effect/Result"
 import { useMemo, useSyncExternalStore } from "react"
-import { useStore } from "./internal/context.ts"
-import { whileListened } from "./internal/session.ts"
-import { keyOf, type Store } from "./internal/Store.ts"
+import { useStore } from "./context.ts"
+import { whileListened } from "./session.ts"
+import { keyOf, type Store } from "./Store.ts"
 import { skip } from "./Live.ts"
 
 type Shown = Others<Presence.Any> | undefined

@@ -1,12 +1,12 @@
 "use client"
 /** Connects the hooks below it to a gateway. */
 import { LightClient } from "@distri/core/client/LightClient"
-import * as Options from "@distri/core/Options"
+import * as Options from "@distri/rpc/base/Options"
 import * as GatewayTransport from "@distri/gateway/GatewayTransport"
 import { constVoid } from "effect/Function"
 import { createElement, type ReactNode, useEffect, useMemo, useReducer, useRef } from "react"
-import { StoreContext } from "./internal/context.ts"
-import { Store } from "./internal/Store.ts"
+import { StoreContext } from "./context.ts"
+import { Store } from "./Store.ts"
 
 /** @category models */
 export interface ProviderProps {

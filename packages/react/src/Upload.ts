@@ -1,12 +1,12 @@
 "use client"
 /** The hook that sends files, and shows how far they are. */
-import type { CallError } from "@distri/core/client/CallError"
-import type { BlobLike } from "@distri/core/rpc/files"
-import type * as Service from "@distri/core/rpc/Service"
+import type { CallError } from "@distri/rpc/calls/CallError"
+import type { BlobLike } from "@distri/rpc/service/files"
+import type * as Service from "@distri/rpc/service/Service"
 import * as Exit from "effect/Exit"
 import { useMemo, useSyncExternalStore } from "react"
-import { useStore } from "./internal/context.ts"
-import { errorOf, type Store } from "./internal/Store.ts"
+import { useStore } from "./context.ts"
+import { errorOf, type Store } from "./Store.ts"
 
 /** @category models */
 export interface UploadState<S extends Service.Any> {

@@ -5,7 +5,7 @@
 import { it } from "@effect/vitest"
 import assert from "node:assert"
 import { Random } from "../../simulation/src/random/Random.ts"
-import { Overlay, type Update, type View } from "../src/internal/pure/Overlay.ts"
+import { Overlay, type Update, type View } from "../src/pure/Overlay.ts"
 
 type List = ReadonlyArray<string>
 type Answer = { readonly status: string; readonly value?: List }

@@ -7,7 +7,7 @@ import * as SecureRandom from "effect/crypto/SecureRandom"
 import { simulated } from "../../harness/simulated.ts"
 import { long } from "../../harness/tags.ts"
 import { Add, Api, Hold, makeHandlers, Me, Mine, TooMuch } from "../../promises/test/support.ts"
-import { errorOf, keyOf, Store } from "../src/internal/Store.ts"
+import { errorOf, keyOf, Store } from "../src/Store.ts"
 
 const Platform = Layer.mergeAll(
   MemoryTransport.layer,

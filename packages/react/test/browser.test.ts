@@ -2,7 +2,7 @@
 // @module-tag long
 // @module-tag e2e
 import { Client, CloudNode, type Service } from "@distri/core"
-import type { Address } from "@distri/core/transport/Address"
+import type { Address } from "@distri/rpc/transport/Address"
 import { Gateway } from "@distri/gateway"
 import { assert, it } from "@effect/vitest"
 import { Context, Effect, Layer } from "effect"

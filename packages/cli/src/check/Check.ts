@@ -4,9 +4,15 @@ import * as Flag from "effect/cli/Flag"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import { availableParallelism } from "node:os"
-import { AddressFlag } from "../Connection.ts"
-import * as Files from "../Files.ts"
-import { countFlag, durationFlag, optionalArgument, optionalFlag, textFlag } from "../Flags.ts"
+import { AddressFlag } from "../terminal/Connection.ts"
+import * as Files from "../terminal/Files.ts"
+import {
+  countFlag,
+  durationFlag,
+  optionalArgument,
+  optionalFlag,
+  textFlag
+} from "../terminal/Flags.ts"
 import {
   describe,
   formatDuration,
@@ -15,9 +21,9 @@ import {
   noteIgnored,
   plural,
   report
-} from "../Output.ts"
-import { failCommand } from "../Program.ts"
-import * as Progress from "../Progress.ts"
+} from "../terminal/Output.ts"
+import { failCommand } from "../terminal/Program.ts"
+import * as Progress from "../terminal/Progress.ts"
 import { firstFailure } from "./firstFailure.ts"
 import type { RunProgress } from "./RunProgress.ts"
 import * as Thread from "./Thread.ts"

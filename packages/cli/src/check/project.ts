@@ -4,7 +4,7 @@ import { existsSync, statSync } from "node:fs"
 import { createRequire, registerHooks } from "node:module"
 import { basename, dirname, join, resolve } from "node:path"
 import { pathToFileURL } from "node:url"
-import { isApp } from "../isApp.ts"
+import { isApp } from "../terminal/isApp.ts"
 
 export interface Project {
   readonly app: Application

@@ -2,7 +2,7 @@
 import { registerHooks } from "node:module"
 import { posix } from "node:path"
 import { pathToFileURL } from "node:url"
-import { isApp } from "../isApp.ts"
+import { isApp } from "../terminal/isApp.ts"
 
 /** By the URL of a module, those that it imports by a path. Two releases may share one, which loads only once. */
 const importsByUrl = new Map<string, Set<string>>()

@@ -1,6 +1,6 @@
 /** Finds the services of a release, and the definitions of its stored work, among the exports of a module. */
 import { Service } from "@distri/core"
-import * as Parts from "@distri/core/rpc/codec/Parts"
+import * as Parts from "@distri/rpc/codec/values/Parts"
 import { Persisted, ShardGroup } from "effect/cluster/ClusterSchema"
 import type * as Entity from "effect/cluster/Entity"
 import * as Context from "effect/Context"

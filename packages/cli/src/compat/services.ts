@@ -1,8 +1,8 @@
 /** Compares the services of two releases: whether the clients of each can call the nodes of the other (SC3). */
 import { Service } from "@distri/core"
-import { compare, type Difference } from "@distri/core/rpc/codec/Compatibility"
-import { refusesUnknownFields } from "@distri/core/rpc/codec/unknownFields"
-import * as Shape from "@distri/core/rpc/codec/Shape"
+import { compare, type Difference } from "@distri/rpc/codec/Compatibility"
+import { refusesUnknownFields } from "@distri/rpc/service/unknownFields"
+import * as Shape from "@distri/rpc/codec/Shape"
 import type { Release } from "./release.ts"
 
 type Services = Release["services"]

@@ -4,9 +4,9 @@
  * The rules for services apply, once each type is replaced by its JSON form. For example, `void` is `null` and so
  * accepts no other value, a date is a string, and `unknown` accepts objects.
  */
-import { compare } from "@distri/core/rpc/codec/Compatibility"
-import { builtInName, mapChildren } from "@distri/core/effectInternals"
-import * as Shape from "@distri/core/rpc/codec/Shape"
+import { compare } from "@distri/rpc/codec/Compatibility"
+import { builtInName, mapChildren } from "@distri/rpc/base/effectInternals"
+import * as Shape from "@distri/rpc/codec/Shape"
 import { memoize } from "effect/Function"
 import * as Predicate from "effect/Predicate"
 import * as Rpc from "effect/rpc/Rpc"

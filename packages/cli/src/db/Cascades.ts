@@ -1,12 +1,16 @@
 /** `distri db cascades`, and what other commands ask about references and upgrades. */
 import { Client } from "@distri/core"
-import { ListCascades, ListMigrations, ListReferences } from "@distri/core/cloud/DataServices"
+import {
+  ListCascades,
+  ListMigrations,
+  ListReferences
+} from "@distri/features/upgrades/DataServices"
 import * as Command from "effect/cli/Command"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
-import { discoverViews, withClient } from "../Connection.ts"
+import { discoverViews, withClient } from "../terminal/Connection.ts"
 import { explainErrors } from "../operator/Operator.ts"
-import { describe, note, reportAll } from "../Output.ts"
+import { describe, note, reportAll } from "../terminal/Output.ts"
 
 /** Nodes without references do not offer these services. */
 const isOffered = Effect.map(discoverViews, (views) =>

@@ -1,13 +1,21 @@
 /** `distri db keep`: shows the bounds of collections, and puts a declared one into force (KP5). */
 import { Backup, Client } from "@distri/core"
-import { ApplyBound, ListBounds } from "@distri/core/cloud/BoundServices"
+import { ApplyBound, ListBounds } from "@distri/features/bounds/BoundServices"
 import * as Command from "effect/cli/Command"
 import * as Effect from "effect/Effect"
-import { discoverViews, withClient } from "../Connection.ts"
-import { booleanFlag, optionalArgument } from "../Flags.ts"
+import { discoverViews, withClient } from "../terminal/Connection.ts"
+import { booleanFlag, optionalArgument } from "../terminal/Flags.ts"
 import { explainErrors } from "../operator/Operator.ts"
-import { describe, formatNumber, note, notFound, plural, report, reportAll } from "../Output.ts"
-import { failCommand } from "../Program.ts"
+import {
+  describe,
+  formatNumber,
+  note,
+  notFound,
+  plural,
+  report,
+  reportAll
+} from "../terminal/Output.ts"
+import { failCommand } from "../terminal/Program.ts"
 import { announce } from "./checks.ts"
 
 const listBounds = Effect.gen(function* () {

@@ -4,10 +4,10 @@ import * as Command from "effect/cli/Command"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
-import { withClient } from "../Connection.ts"
-import { toStdout } from "../Files.ts"
-import { booleanFlag, countFlag, textFlag } from "../Flags.ts"
-import { stringify } from "../formats/extendedJson.ts"
+import { withClient } from "../terminal/Connection.ts"
+import { toStdout } from "../terminal/Files.ts"
+import { booleanFlag, countFlag, textFlag } from "../terminal/Flags.ts"
+import { stringify } from "../values/extendedJson.ts"
 import { toLines } from "../formats/jsonRecords.ts"
 import {
   describe,
@@ -18,8 +18,8 @@ import {
   report,
   reportAll,
   formatBytes
-} from "../Output.ts"
-import { print, StandardStreams } from "../Program.ts"
+} from "../terminal/Output.ts"
+import { print, StandardStreams } from "../terminal/Program.ts"
 import * as Arguments from "./Arguments.ts"
 import { warnReader } from "./filterChecks.ts"
 import { withScores } from "./scores.ts"

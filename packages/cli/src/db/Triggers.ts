@@ -1,13 +1,13 @@
 /** `distri db triggers` and `distri db history`. */
 import { Client } from "@distri/core"
-import { type Entry, listTriggers, readHistory } from "@distri/core/client/triggers"
+import { type Entry, listTriggers, readHistory } from "@distri/core/operator/triggers"
 import * as Command from "effect/cli/Command"
 import * as Effect from "effect/Effect"
 import * as Struct from "effect/Struct"
-import { withClient } from "../Connection.ts"
-import { countFlag, optionalArgument, textFlag } from "../Flags.ts"
-import { describe, note, notFound, reportAll } from "../Output.ts"
-import { failCommand } from "../Program.ts"
+import { withClient } from "../terminal/Connection.ts"
+import { countFlag, optionalArgument, textFlag } from "../terminal/Flags.ts"
+import { describe, note, notFound, reportAll } from "../terminal/Output.ts"
+import { failCommand } from "../terminal/Program.ts"
 import { collection } from "./Arguments.ts"
 import { listCascades } from "./Cascades.ts"
 

@@ -1,6 +1,6 @@
 /** `distri db add`, `update`, `delete` and `drop`. */
 import { Client, LogIndex } from "@distri/core"
-import { listTriggers } from "@distri/core/client/triggers"
+import { listTriggers } from "@distri/core/operator/triggers"
 import {
   operatorNames,
   UpdateDocument,
@@ -13,10 +13,10 @@ import * as Command from "effect/cli/Command"
 import * as Flag from "effect/cli/Flag"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
-import { withClient } from "../Connection.ts"
-import { argument, booleanFlag, countFlag, optionalArgument, textFlag } from "../Flags.ts"
-import { describe, formatNumber, notFound, plural, report } from "../Output.ts"
-import { failCommand } from "../Program.ts"
+import { withClient } from "../terminal/Connection.ts"
+import { argument, booleanFlag, countFlag, optionalArgument, textFlag } from "../terminal/Flags.ts"
+import { describe, formatNumber, notFound, plural, report } from "../terminal/Output.ts"
+import { failCommand } from "../terminal/Program.ts"
 import { collection, createIfMissing, readFields, suggestCollection } from "./Arguments.ts"
 import { askForYes, editAll } from "./byFilter.ts"
 import { announce, edit, skipTriggers, unchecked } from "./checks.ts"

@@ -1,12 +1,12 @@
 /** Checks the writes of `distri db` against the program's schemas, which the nodes have (DA44). */
 import { Client } from "@distri/core"
-import { editDocument, noteEdit } from "@distri/core/client/editing"
-import type { Edit } from "@distri/core/cloud/EditServices"
-import { withoutTriggers } from "@distri/core/client/triggers"
+import { editDocument, noteEdit } from "@distri/core/operator/editing"
+import type { Edit } from "@distri/features/admin/EditServices"
+import { withoutTriggers } from "@distri/core/operator/triggers"
 import * as Effect from "effect/Effect"
-import { booleanFlag } from "../Flags.ts"
-import { note } from "../Output.ts"
-import { failCommand } from "../Program.ts"
+import { booleanFlag } from "../terminal/Flags.ts"
+import { note } from "../terminal/Output.ts"
+import { failCommand } from "../terminal/Program.ts"
 import { withDateAdvice } from "./dataPath.ts"
 
 export const unchecked = booleanFlag(

@@ -1,13 +1,13 @@
 /** Chooses between the data path of `db` and raw access, for the commands that change many documents (DA44). */
 import { Client } from "@distri/core"
-import { fetchShapes } from "@distri/core/client/editing"
-import { formatIssues } from "@distri/core/cloud/EditServices"
-import { findMatches } from "@distri/core/client/bulkEditing"
-import type { EditRefused } from "@distri/core/cloud/BulkEditServices"
+import { fetchShapes } from "@distri/core/operator/editing"
+import { formatIssues } from "@distri/features/admin/EditServices"
+import { findMatches } from "@distri/core/operator/bulkEditing"
+import type { EditRefused } from "@distri/features/admin/BulkEditServices"
 import type { Document, Fields } from "@distri/store/value/Value"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
-import { note } from "../Output.ts"
+import { note } from "../terminal/Output.ts"
 import { streamDocuments } from "./Arguments.ts"
 import { dateAdvice } from "./schema/filterMistakes.ts"
 

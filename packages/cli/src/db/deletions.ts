@@ -3,13 +3,13 @@
  * cascade to the leader. So this follows the nodes' references with the reads of `db`, and keeps the ids in memory.
  */
 import { Client } from "@distri/core"
-import { ifAvailable } from "@distri/core/client/editing"
-import { ListReferences, type ReferenceInfo } from "@distri/core/cloud/DataServices"
-import { idsAt } from "@distri/core/functions/references/clearing"
+import { ifAvailable } from "@distri/core/operator/editing"
+import { ListReferences, type ReferenceInfo } from "@distri/features/upgrades/DataServices"
+import { idsAt } from "@distri/functions/references/clearing"
 import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"
-import { plural } from "../Output.ts"
-import * as Progress from "../Progress.ts"
+import { plural } from "../terminal/Output.ts"
+import * as Progress from "../terminal/Progress.ts"
 import { type Checked, matchesOf } from "./dataPath.ts"
 
 /** The documents that stay or go by `reference.onDelete`. A deleted one is in no other consequence. */

@@ -1,9 +1,9 @@
 /** `distri dev`: runs the user's program as a cloud on this machine, with its gateway and the dashboard. */
 import { Address, Client, StatsService } from "@distri/core"
-import { Keyring } from "@distri/core/functions/Keyring"
-import { Supervisor } from "@distri/dashboard/Supervisor"
+import { Keyring } from "@distri/functions/Keyring"
+import { Supervisor } from "@distri/dashboard/protocol/Supervisor"
 import { DistriNode } from "@distri/node"
-import { setFlag } from "@distri/node/internal/v8Flags"
+import { setFlag } from "@distri/node/process/v8Flags"
 import * as Command from "effect/cli/Command"
 import * as Flag from "effect/cli/Flag"
 import * as Deferred from "effect/Deferred"
@@ -15,10 +15,16 @@ import * as Scope from "effect/Scope"
 import { spawn } from "node:child_process"
 import { statSync } from "node:fs"
 import { resolve } from "node:path"
-import { serveDashboard } from "../Dashboard.ts"
-import { booleanFlag, countFlag, optionalArgument, optionalFlag, textFlag } from "../Flags.ts"
-import { describe, JsonFlag, report } from "../Output.ts"
-import { StandardStreams, type UserError, failCommand } from "../Program.ts"
+import { serveDashboard } from "../operator/Dashboard.ts"
+import {
+  booleanFlag,
+  countFlag,
+  optionalArgument,
+  optionalFlag,
+  textFlag
+} from "../terminal/Flags.ts"
+import { describe, JsonFlag, report } from "../terminal/Output.ts"
+import { StandardStreams, type UserError, failCommand } from "../terminal/Program.ts"
 import { chooseAddresses, nodesMax, requireLoopback } from "./addresses.ts"
 import { followLeader, pollUntilReady, statsOf, until } from "./cloudState.ts"
 import { prepareDataFolder } from "./dataFolder.ts"

@@ -1,6 +1,6 @@
 /** The nodes of `distri dev`: starts and stops their processes, and injects faults. */
 import { Address } from "@distri/core"
-import type { Action, ProcessState } from "@distri/dashboard/Supervisor"
+import type { Action, ProcessState } from "@distri/dashboard/protocol/Supervisor"
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import { join } from "node:path"

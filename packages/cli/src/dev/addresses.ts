@@ -2,8 +2,8 @@
 import { Address, Transport } from "@distri/core"
 import * as Effect from "effect/Effect"
 import * as Random from "effect/Random"
-import { AddressFlag } from "../Connection.ts"
-import { failCommand } from "../Program.ts"
+import { AddressFlag } from "../terminal/Connection.ts"
+import { failCommand } from "../terminal/Program.ts"
 
 export const nodesMax = 50
 

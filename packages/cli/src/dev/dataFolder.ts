@@ -6,8 +6,8 @@
  * is deleted: folders move to `earlier`. After a crash at any step, `current` names a whole folder.
  */
 import { Backup } from "@distri/core"
-import { backupName } from "@distri/core/log/storage/DiskStorage"
-import * as Ownership from "@distri/core/storage/pure/Ownership"
+import { backupName } from "@distri/log/storage/DiskStorage"
+import * as Ownership from "@distri/features/backup/pure/Ownership"
 import * as DateTime from "effect/DateTime"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
@@ -15,7 +15,7 @@ import * as Stream from "effect/Stream"
 import { randomBytes } from "node:crypto"
 import * as fs from "node:fs"
 import { basename, join } from "node:path"
-import { failCommand, UserError } from "../Program.ts"
+import { failCommand, UserError } from "../terminal/Program.ts"
 
 /** What release 0.2.0 used without `--nodes`. It wrote no `current`, and had a database for each number. */
 const formerDefault = "3-nodes"

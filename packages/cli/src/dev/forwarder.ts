@@ -10,7 +10,7 @@ import * as http from "node:http"
 import * as net from "node:net"
 import { type Duplex, pipeline } from "node:stream"
 import { setTimeout as sleep } from "node:timers/promises"
-import { failCommand, type UserError } from "../Program.ts"
+import { failCommand, type UserError } from "../terminal/Program.ts"
 import { fallbackHeader } from "./messages.ts"
 
 /** A server's URL; or a text for status 503; or `undefined`, to let the request wait. */

@@ -1,5 +1,5 @@
 /** What `distri dev`, its agent in a process, and `serve` in that process say to each other. */
-import type { Site } from "@distri/gateway/internal/site"
+import type { Site } from "@distri/gateway/site"
 
 /**
  * - `load`: imports the program, while an earlier one may still run.

@@ -1,6 +1,6 @@
 /** Decides what `distri dev` restarts next (DA7), and says what a change or a start waits for (DA15). */
-import type { Stats } from "@distri/core/cloud/Stats"
-import type { ProcessState } from "@distri/dashboard/Supervisor"
+import type { Stats } from "@distri/features/monitoring/Stats"
+import type { ProcessState } from "@distri/dashboard/protocol/Supervisor"
 
 interface NodeState {
   readonly name: string

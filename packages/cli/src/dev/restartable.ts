@@ -1,5 +1,5 @@
 /** Turns what `serve` runs into a program that the agent of `distri dev` can stop and start. */
-import { RestartsOften } from "@distri/core/RestartsOften"
+import { RestartsOften } from "@distri/rpc/base/RestartsOften"
 import { DistriNode } from "@distri/node"
 import * as Cause from "effect/Cause"
 import * as Deferred from "effect/Deferred"

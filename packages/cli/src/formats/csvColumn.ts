@@ -19,8 +19,8 @@ import {
   stringParser,
   type Type
 } from "./csvTypes.ts"
-import { hasShortYear } from "./dates.ts"
-import { keepsDigits } from "./numbers.ts"
+import { hasShortYear } from "../values/dates.ts"
+import { keepsDigits } from "../values/numbers.ts"
 
 export interface Reading {
   readonly parser: Parser

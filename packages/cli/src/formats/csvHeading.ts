@@ -7,8 +7,8 @@
  */
 import * as Result from "effect/Result"
 import { type Locale, type Type, types } from "./csvTypes.ts"
-import { dateOrders } from "./dates.ts"
-import { stringify } from "./extendedJson.ts"
+import { dateOrders } from "../values/dates.ts"
+import { stringify } from "../values/extendedJson.ts"
 
 export interface Heading {
   /** As written, without the type. */

@@ -7,15 +7,21 @@ import * as DateTime from "effect/DateTime"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import * as Stream from "effect/Stream"
-import { booleanFlag, countFlag, optionalFlag, repeatableFlag, textFlag } from "../Flags.ts"
-import { note, notFound, plural } from "../Output.ts"
-import { type UserError, failCommand } from "../Program.ts"
-import * as Progress from "../Progress.ts"
+import {
+  booleanFlag,
+  countFlag,
+  optionalFlag,
+  repeatableFlag,
+  textFlag
+} from "../terminal/Flags.ts"
+import { note, notFound, plural } from "../terminal/Output.ts"
+import { type UserError, failCommand } from "../terminal/Program.ts"
+import * as Progress from "../terminal/Progress.ts"
 import { ColumnProfile, looksLikeValue, type Reading, typeFlag } from "./csvColumn.ts"
 import { type Heading, parseHeading } from "./csvHeading.ts"
 import { makeShapeCheck, openTable, type Row, type Table } from "./csvTable.ts"
 import { decimals, type Type, types, unescapeFormula } from "./csvTypes.ts"
-import { dateOrders } from "./dates.ts"
+import { dateOrders } from "../values/dates.ts"
 import type { LocatedDocument } from "./jsonRecords.ts"
 import { idFieldAmong } from "./names.ts"
 import type { Text } from "./text.ts"

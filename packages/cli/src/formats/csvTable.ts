@@ -2,8 +2,8 @@
 import * as Effect from "effect/Effect"
 import * as Csv from "effect/encoding/Csv"
 import * as Stream from "effect/Stream"
-import { plural } from "../Output.ts"
-import { UserError, failCommand } from "../Program.ts"
+import { plural } from "../terminal/Output.ts"
+import { UserError, failCommand } from "../terminal/Program.ts"
 import { recordMaxLength, type Text } from "./text.ts"
 
 export interface Row {

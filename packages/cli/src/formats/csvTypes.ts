@@ -7,9 +7,9 @@
 import type { Value } from "@distri/store/value/Value"
 import type * as DateTime from "effect/DateTime"
 import * as Effect from "effect/Effect"
-import { type DateOrder, dateOrders, excelSerialToIso, parseDate } from "./dates.ts"
-import { parseValue } from "./extendedJson.ts"
-import { parseExactNumber, parseFiniteNumber } from "./numbers.ts"
+import { type DateOrder, dateOrders, excelSerialToIso, parseDate } from "../values/dates.ts"
+import { parseValue } from "../values/extendedJson.ts"
+import { parseExactNumber, parseFiniteNumber } from "../values/numbers.ts"
 
 export const types = ["string", "number", "boolean", "date", "json", "base64", "hex"] as const
 export type Type = (typeof types)[number]

@@ -7,8 +7,8 @@
 import type { Fields } from "@distri/store/value/Value"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
-import { UserError, failCommand } from "../Program.ts"
-import { parse, stringify } from "./extendedJson.ts"
+import { UserError, failCommand } from "../terminal/Program.ts"
+import { parse, stringify } from "../values/extendedJson.ts"
 import { recordMaxLength, type Text } from "./text.ts"
 
 /** A document, and the line of the file where it begins. */

@@ -1,8 +1,8 @@
 /** Turns the bytes of a file into text. */
 import * as Channel from "effect/Channel"
 import * as Stream from "effect/Stream"
-import type { Bytes } from "../Files.ts"
-import { UserError } from "../Program.ts"
+import type { Bytes } from "../terminal/Files.ts"
+import { UserError } from "../terminal/Program.ts"
 
 export type Text = Stream.Stream<string, UserError>
 

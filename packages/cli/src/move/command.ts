@@ -2,12 +2,12 @@
 import * as Command from "effect/cli/Command"
 import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
-import { summarize } from "../Backups.ts"
-import { clientLayer } from "../Connection.ts"
-import { booleanFlag, textFlag } from "../Flags.ts"
-import { describe, formatBytes, note, report } from "../Output.ts"
-import { failCommand, UserError } from "../Program.ts"
-import * as Progress from "../Progress.ts"
+import { summarize } from "../restore/backupFile.ts"
+import { clientLayer } from "../terminal/Connection.ts"
+import { booleanFlag, textFlag } from "../terminal/Flags.ts"
+import { describe, formatBytes, note, report } from "../terminal/Output.ts"
+import { failCommand, UserError } from "../terminal/Program.ts"
+import * as Progress from "../terminal/Progress.ts"
 import { preview } from "./preview.ts"
 import * as Steps from "./steps.ts"
 
@@ -38,7 +38,7 @@ const open = Effect.fnUntraced(function* (url: string | undefined) {
   if (!/^postgres(ql)?$/i.test(scheme))
     return yield* failCommand(`the scheme "${scheme}" is not supported; use --to ${urlForm}`)
   const Move = yield* Effect.tryPromise({
-    try: () => import("@distri/postgres/internal/move"),
+    try: () => import("@distri/postgres/move"),
     catch: (error) =>
       new UserError({ issue: `${(error as Error).message}\ninstall @distri/postgres` })
   })

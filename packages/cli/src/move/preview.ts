@@ -1,11 +1,11 @@
 /** Names what would be slow or refused on PostgreSQL, and estimates the size of the tables (PG106). */
 import { Address, Client } from "@distri/core"
-import { IndexStats, type SlowQuery } from "@distri/core/database/protocol/IndexStats"
+import { IndexStats, type SlowQuery } from "@distri/database/protocol/IndexStats"
 import { scanMaxDefault } from "@distri/store/state/Base"
 import { dedupeWith } from "effect/Array"
 import * as Effect from "effect/Effect"
-import { currentStats, hasReplied } from "../Connection.ts"
-import { formatBytes, formatNumber, plural, report } from "../Output.ts"
+import { currentStats, hasReplied } from "../terminal/Connection.ts"
+import { formatBytes, formatNumber, plural, report } from "../terminal/Output.ts"
 import type { Status } from "./steps.ts"
 
 /** The bytes on the server besides the content: the header and columns of a row, and its key in a B-tree. */

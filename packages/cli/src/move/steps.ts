@@ -11,14 +11,14 @@
  * copy has the id of its hold, by which a repeated command recognizes it.
  */
 import { Client } from "@distri/core"
-import { GetMove, type Move, SetMove, TakeMoveCopy } from "@distri/core/cloud/MoveServices"
+import { GetMove, type Move, SetMove, TakeMoveCopy } from "@distri/features/admin/MoveServices"
 import type { LogIndex } from "@distri/store/value/LogIndex"
 import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
 import type * as Stream from "effect/Stream"
-import { failCommand } from "../Program.ts"
+import { failCommand } from "../terminal/Program.ts"
 
-/** A schema, on one connection. `postgres/internal/move.ts` implements this. */
+/** A schema, on one connection. `postgres/move.ts` implements this. */
 export interface Destination<A> {
   /** Identifies the server, the database and the schema, by whichever address they are reached. */
   readonly destination: string

@@ -4,11 +4,11 @@ import {
   type ConsumerStatus,
   ListConsumers,
   SteerConsumer
-} from "@distri/core/cloud/ConsumerServices"
+} from "@distri/features/topics/ConsumerServices"
 import * as Command from "effect/cli/Command"
 import * as Effect from "effect/Effect"
-import { withClient } from "../Connection.ts"
-import { argument, booleanFlag } from "../Flags.ts"
+import { withClient } from "../terminal/Connection.ts"
+import { argument, booleanFlag } from "../terminal/Flags.ts"
 import {
   type Columns,
   describe,
@@ -18,8 +18,8 @@ import {
   plural,
   report,
   reportAll
-} from "../Output.ts"
-import { failCommand } from "../Program.ts"
+} from "../terminal/Output.ts"
+import { failCommand } from "../terminal/Program.ts"
 import * as Operator from "./Operator.ts"
 
 const list = Client.use(({ call }) => call(ListConsumers, undefined))

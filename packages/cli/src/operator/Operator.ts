@@ -4,7 +4,7 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
-import { booleanFlag, countFlag } from "../Flags.ts"
+import { booleanFlag, countFlag } from "../terminal/Flags.ts"
 import {
   type Columns,
   formatNumber,
@@ -14,9 +14,9 @@ import {
   plural,
   report,
   reportAll
-} from "../Output.ts"
-import { failCommand, StandardStreams } from "../Program.ts"
-import * as Progress from "../Progress.ts"
+} from "../terminal/Output.ts"
+import { failCommand, StandardStreams } from "../terminal/Program.ts"
+import * as Progress from "../terminal/Progress.ts"
 
 export const summary = Client.use(({ call }) => call(SummarizeWork, undefined))
 

@@ -3,10 +3,18 @@ import { Client, ListJobs, SteerJobs, SteerQueue, Work } from "@distri/core"
 import * as Command from "effect/cli/Command"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
-import { withClient } from "../Connection.ts"
-import { argument, optionalArgument, textFlag } from "../Flags.ts"
-import { describe, JsonFlag, note, notFound, plural, report, reportAll } from "../Output.ts"
-import { failCommand, print } from "../Program.ts"
+import { withClient } from "../terminal/Connection.ts"
+import { argument, optionalArgument, textFlag } from "../terminal/Flags.ts"
+import {
+  describe,
+  JsonFlag,
+  note,
+  notFound,
+  plural,
+  report,
+  reportAll
+} from "../terminal/Output.ts"
+import { failCommand, print } from "../terminal/Program.ts"
 import { noteIfUnused, noteSimilarPaused } from "./groups.ts"
 import * as Operator from "./Operator.ts"
 import * as render from "./render.ts"

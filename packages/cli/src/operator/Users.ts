@@ -10,12 +10,12 @@ import {
   type UserDetails,
   type UserSummary,
   noAccounts
-} from "@distri/core/cloud/UserServices"
+} from "@distri/features/admin/UserServices"
 import * as Command from "effect/cli/Command"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
-import { withClient } from "../Connection.ts"
-import { argument, countFlag, textFlag } from "../Flags.ts"
+import { withClient } from "../terminal/Connection.ts"
+import { argument, countFlag, textFlag } from "../terminal/Flags.ts"
 import {
   type Columns,
   describe,
@@ -26,8 +26,8 @@ import {
   report,
   reportAll,
   table
-} from "../Output.ts"
-import { failCommand } from "../Program.ts"
+} from "../terminal/Output.ts"
+import { failCommand } from "../terminal/Program.ts"
 import * as Operator from "./Operator.ts"
 
 const explainErrors = <A, E, R>(command: Effect.Effect<A, E, R>) =>

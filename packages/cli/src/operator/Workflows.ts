@@ -5,7 +5,7 @@ import * as Flag from "effect/cli/Flag"
 import * as Clock from "effect/Clock"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
-import { withClient } from "../Connection.ts"
+import { withClient } from "../terminal/Connection.ts"
 import {
   argument,
   durationFlag,
@@ -13,9 +13,9 @@ import {
   optionalArgument,
   optionalFlag,
   textFlag
-} from "../Flags.ts"
-import { describe, plural, report } from "../Output.ts"
-import { failCommand } from "../Program.ts"
+} from "../terminal/Flags.ts"
+import { describe, plural, report } from "../terminal/Output.ts"
+import { failCommand } from "../terminal/Program.ts"
 import * as Operator from "./Operator.ts"
 import * as render from "./render.ts"
 

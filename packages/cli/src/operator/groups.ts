@@ -1,9 +1,9 @@
 /** Tells the operator if the group of `queues pause` or `queues resume` matches nothing (WF108). */
 import { Client, type Work } from "@distri/core"
-import { FindGroup } from "@distri/core/cloud/workflows/WorkflowServices"
-import { nearNames } from "@distri/core/nearNames"
+import { FindGroup } from "@distri/features/admin/WorkflowServices"
+import { nearNames } from "@distri/rpc/base/nearNames"
 import * as Effect from "effect/Effect"
-import { note } from "../Output.ts"
+import { note } from "../terminal/Output.ts"
 
 /** The pause stays, because an operator may pause a group before its first job. A failed lookup only omits the note. */
 export const noteIfUnused = Effect.fnUntraced(

@@ -10,7 +10,7 @@ import {
   oneLine,
   plural,
   table
-} from "../Output.ts"
+} from "../terminal/Output.ts"
 
 const formatTime = (time: Date) => time.toISOString().replace(".000Z", "Z")
 

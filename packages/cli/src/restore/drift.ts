@@ -7,10 +7,10 @@
 import { batchMax } from "@distri/store/command/Limits"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
-import { failCommand } from "../Program.ts"
-import * as Plan from "./plan.ts"
+import { failCommand } from "../terminal/Program.ts"
+import * as Plan from "../loading/plan.ts"
 import { changesIn, replay } from "./probes.ts"
-import type { Upgrade } from "./upgrading.ts"
+import type { Upgrade } from "../loading/upgrading.ts"
 
 interface Request {
   /** Compares each collection that has triggers. */

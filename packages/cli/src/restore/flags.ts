@@ -9,7 +9,7 @@ import {
   optionalFlag,
   repeatableFlag,
   textFlag
-} from "../Flags.ts"
+} from "../terminal/Flags.ts"
 import * as Archived from "./archived.ts"
 import * as Changes from "./changes.ts"
 

@@ -5,8 +5,8 @@
  * the states that the document may have been in: with a field still blank, with another status, or both. A few
  * documents try all such guesses, and the others only those that have led to a further write.
  */
-import type { Replay, TriggerWrite } from "@distri/core/cloud/RestoreServices"
-import type { Form, StoredType } from "@distri/core/cloud/StoredTypes"
+import type { Replay, TriggerWrite } from "@distri/features/admin/RestoreServices"
+import type { Form, StoredType } from "@distri/features/admin/StoredTypes"
 import { batchMax } from "@distri/store/command/Limits"
 import { equals, isObject } from "@distri/store/value/Compare"
 import type { Document, Fields, Value } from "@distri/store/value/Value"
@@ -15,9 +15,9 @@ import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import { applied, type Change, type Path, valueAt } from "../db/fieldChanges.ts"
 import { describeDocuments } from "../db/schema/records.ts"
-import * as Plan from "./plan.ts"
+import * as Plan from "../loading/plan.ts"
 import { changesIn, replay } from "./probes.ts"
-import type { Upgrade } from "./upgrading.ts"
+import type { Upgrade } from "../loading/upgrading.ts"
 
 /** A stored document, with its version in the backup. */
 interface Staying {

@@ -2,8 +2,8 @@
 import * as DateTime from "effect/DateTime"
 import * as Duration from "effect/Duration"
 import * as Option from "effect/Option"
-import { parseDuration } from "../Flags.ts"
-import { parseDate } from "../formats/dates.ts"
+import { parseDuration } from "../terminal/Flags.ts"
+import { parseDate } from "../values/dates.ts"
 
 /** `isRelative`: the same text means a later time when the command is repeated. */
 export type Moment =

@@ -4,9 +4,9 @@ import { openSync } from "node:fs"
 import { createInterface } from "node:readline"
 import type { Readable } from "node:stream"
 import { ReadStream } from "node:tty"
-import type { Source } from "../backupSource.ts"
-import { type Columns, note, plural } from "../Output.ts"
-import { failCommand, StandardStreams } from "../Program.ts"
+import type { Source } from "./backupSource.ts"
+import { type Columns, note, plural } from "../terminal/Output.ts"
+import { failCommand, StandardStreams } from "../terminal/Program.ts"
 
 export interface Confirmation {
   readonly dryRun: boolean

@@ -1,8 +1,8 @@
 /** Finds out by dry runs what triggers write for a change, and for its undo. A program does not declare that. */
 import { Client } from "@distri/core"
-import type { BulkEdit, Load } from "@distri/core/cloud/BulkEditServices"
-import { type Replay, RestoreDocuments } from "@distri/core/cloud/RestoreServices"
-import { upsertOf } from "@distri/core/database/caller/internal/replacePlan"
+import type { BulkEdit, Load } from "@distri/features/admin/BulkEditServices"
+import { type Replay, RestoreDocuments } from "@distri/features/admin/RestoreServices"
+import { upsertOf } from "@distri/database/caller/replacePlan"
 import { batchMax } from "@distri/store/command/Limits"
 import * as Packed from "@distri/store/value/Packed"
 import type { Document, Fields, Value } from "@distri/store/value/Value"
@@ -11,7 +11,7 @@ import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import * as Stream from "effect/Stream"
 import type { Checked } from "../db/dataPath.ts"
-import type { Plan } from "./plan.ts"
+import type { Plan } from "../loading/plan.ts"
 
 export type Writes = Pick<(typeof RestoreDocuments.successSchema)["Type"], "rows" | "written">
 

@@ -1,16 +1,16 @@
 /** Refuses a restore whose result would exceed a limit of the database (BK36). */
 import { Client } from "@distri/core"
-import { ifAvailable } from "@distri/core/client/editing"
-import { MeasureRoom } from "@distri/core/cloud/RestoreServices"
-import { sizerFor } from "@distri/core/database/node/internal/sizer"
-import { limitNames } from "@distri/core/database/node/pure/Capacity"
+import { ifAvailable } from "@distri/core/operator/editing"
+import { MeasureRoom } from "@distri/features/admin/RestoreServices"
+import { sizerFor } from "@distri/database/node/writes/sizer"
+import { limitNames } from "@distri/database/node/pure/Capacity"
 import type { Document } from "@distri/store/value/Value"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
-import { formatBytes, plural } from "../Output.ts"
-import { failCommand } from "../Program.ts"
-import * as Plan from "./plan.ts"
-import { none } from "./upgrading.ts"
+import { formatBytes, plural } from "../terminal/Output.ts"
+import { failCommand } from "../terminal/Program.ts"
+import * as Plan from "../loading/plan.ts"
+import { none } from "../loading/upgrading.ts"
 
 /** `all` have the definitions that they will have, and only the documents to be written. */
 export const check = Effect.fnUntraced(function* (

@@ -6,21 +6,21 @@
  * run makes each batch twice, with that change in between. If the results differ, the operator must choose.
  */
 import type { Client } from "@distri/core"
-import { type BulkEdit, EditDocuments, EditRefused } from "@distri/core/cloud/BulkEditServices"
+import { type BulkEdit, EditDocuments, EditRefused } from "@distri/features/admin/BulkEditServices"
 import {
   type Mode,
   type Place,
   RestoreDocuments,
   type TriggerWrite
-} from "@distri/core/cloud/RestoreServices"
-import { isSystemCollection } from "@distri/core/database/node/internal/systemCollections"
+} from "@distri/features/admin/RestoreServices"
+import { isSystemCollection } from "@distri/database/node/replica/systemCollections"
 import { InvalidCommand } from "@distri/store/command/Refusal"
 import type { Decoded } from "@distri/store/value/Json"
 import * as Packed from "@distri/store/value/Packed"
 import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
-import * as Plan from "./plan.ts"
+import * as Plan from "../loading/plan.ts"
 
 type Tool = Client["Service"]
 /** As `list` of `triggered.ts` returns them. */

@@ -7,16 +7,16 @@
  * those changes, and another replays them to the triggers.
  */
 import { Client } from "@distri/core"
-import { isOffered } from "@distri/core/client/editing"
-import { listTriggers } from "@distri/core/client/triggers"
-import type { ReferenceInfo } from "@distri/core/cloud/DataServices"
+import { isOffered } from "@distri/core/operator/editing"
+import { listTriggers } from "@distri/core/operator/triggers"
+import type { ReferenceInfo } from "@distri/features/upgrades/DataServices"
 import {
   changedFields,
   RestoreDocuments,
   type Rows,
   type TriggerWrite
-} from "@distri/core/cloud/RestoreServices"
-import { idsAt } from "@distri/core/functions/references/clearing"
+} from "@distri/features/admin/RestoreServices"
+import { idsAt } from "@distri/functions/references/clearing"
 import { batchMax } from "@distri/store/command/Limits"
 import type { Fields } from "@distri/store/value/Value"
 import * as Arr from "effect/Array"
@@ -24,13 +24,13 @@ import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import { type Checked, matchesOf } from "../db/dataPath.ts"
 import * as Deletions from "../db/deletions.ts"
-import { failCommand } from "../Program.ts"
+import { failCommand } from "../terminal/Program.ts"
 import * as Drift from "./drift.ts"
 import * as Guarded from "./guarded.ts"
-import * as Plan from "./plan.ts"
+import * as Plan from "../loading/plan.ts"
 import { replay, trace, type Writes } from "./probes.ts"
 import { sparing } from "./sparing.ts"
-import * as Upgrading from "./upgrading.ts"
+import * as Upgrading from "../loading/upgrading.ts"
 
 type Part = ReadonlyArray<Plan.Changes>
 

@@ -1,4 +1,4 @@
-import * as Service from "@distri/core/rpc/Service"
+import * as Service from "@distri/rpc/service/Service"
 import * as Schema from "effect/Schema"
 
 class Greet extends Service.make("Greet", {

@@ -12,8 +12,8 @@ import { type CsvOptions, fromCsv } from "../../src/formats/csvReader.ts"
 import { toCsv } from "../../src/formats/csvWriter.ts"
 import { fromJson, toArray, toLines } from "../../src/formats/jsonRecords.ts"
 import { decode } from "../../src/formats/text.ts"
-import { JsonFlag } from "../../src/Output.ts"
-import { StandardStreams } from "../../src/Program.ts"
+import { JsonFlag } from "../../src/terminal/Output.ts"
+import { StandardStreams } from "../../src/terminal/Program.ts"
 
 const runs = 100
 

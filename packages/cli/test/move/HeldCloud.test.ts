@@ -1,13 +1,13 @@
 /** What an operator sees while a move holds the writes. */
 import { Client } from "@distri/core"
-import { SetMove } from "@distri/core/cloud/MoveServices"
+import { SetMove } from "@distri/features/admin/MoveServices"
 import { DistriNode } from "@distri/node"
 import { assert, it } from "@effect/vitest"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
-import { makeSampler } from "../../../dashboard/src/internal/sampler.ts"
-import { healthChecks } from "../../../gateway/src/internal/routes/health.ts"
+import { makeSampler } from "../../../dashboard/src/overview/sampler.ts"
+import { healthChecks } from "../../../gateway/src/routes/health.ts"
 import { startNode } from "../inProcess.ts"
 
 it.live("[PG103] nodes, top, the dashboard and the health check name the move and the fix", () =>

@@ -1,8 +1,8 @@
 /** The hold on writes, and the steps of `distri engine move`, with a destination in memory. */
 // @module-tag long
 import { Backup, Client, Collection, Disk, TakeBackup } from "@distri/core"
-import { Execute } from "@distri/core/database/protocol/DocumentServices"
-import { GetMove, SetMove, TakeMoveCopy } from "@distri/core/cloud/MoveServices"
+import { Execute } from "@distri/database/protocol/DocumentServices"
+import { GetMove, SetMove, TakeMoveCopy } from "@distri/features/admin/MoveServices"
 import { assert } from "@effect/vitest"
 import * as Clock from "effect/Clock"
 import * as Deferred from "effect/Deferred"

@@ -8,12 +8,12 @@ import type { State } from "@distri/store/state/State"
 import { type LogTime, next } from "@distri/store/value/LogIndex"
 import { mkdirSync, writeFileSync } from "node:fs"
 import { dirname } from "node:path"
-import type { LogEntry } from "../../../core/src/log/ReplicatedLog.ts"
-import * as Keys from "../../../core/src/storage/pure/ArchiveKeys.ts"
-import * as Housekeeping from "../../../core/src/storage/pure/Housekeeping.ts"
-import * as LogSegment from "../../../core/src/storage/pure/LogSegment.ts"
-import * as StoredBackups from "../../../core/src/storage/pure/StoredBackups.ts"
-import { segmentTools } from "../../../core/src/storage/segmentTools.ts"
+import type { LogEntry } from "../../../log/src/protocol/ReplicatedLog.ts"
+import * as Keys from "../../../features/src/backup/pure/ArchiveKeys.ts"
+import * as Housekeeping from "../../../features/src/backup/pure/Housekeeping.ts"
+import * as LogSegment from "../../../features/src/backup/pure/LogSegment.ts"
+import * as StoredBackups from "../../../features/src/backup/pure/StoredBackups.ts"
+import { segmentTools } from "../../../features/src/backup/segmentTools.ts"
 
 export const timeOf = (clock: string) => `2020-01-01T${clock}Z`
 

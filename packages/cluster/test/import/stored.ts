@@ -9,7 +9,7 @@ import { Database } from "@distri/core"
 import { readFileSync } from "node:fs"
 import type { Fields } from "@distri/store/value/Value"
 import { Clock, Effect, Schema } from "effect"
-import * as Collections from "../../src/internal/storage/collections.ts"
+import * as Collections from "../../src/storage/collections.ts"
 import { Notes } from "../runners.ts"
 
 export type Name =

@@ -2,8 +2,8 @@
 import { Service } from "@distri/core"
 import { Effect, Layer, Schema, Stream } from "effect"
 import { SecureRandom } from "effect/crypto/SecureRandom"
-import { Jobs, open } from "../../src/internal/storage/collections.ts"
-import { dueIn } from "../../src/internal/jobs/stored.ts"
+import { Jobs, open } from "../../src/storage/collections.ts"
+import { dueIn } from "../../src/jobs/stored.ts"
 
 /** Outlasts the check. A restarted node ends its own earlier lease on shards, so only jobs need `ExpireLeases`. */
 export const lease = "1 hour"

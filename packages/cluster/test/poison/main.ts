@@ -1,6 +1,6 @@
 /** `pnpm check poison`: see `--help`. */
 import { Command, Flag } from "effect/cli"
-import { run } from "../../../cli/src/Program.ts"
+import { run } from "../../../cli/src/terminal/Program.ts"
 import * as Check from "./check.ts"
 import { Kind } from "./program.ts"
 

@@ -2,7 +2,7 @@
 import { Database } from "@distri/core"
 import type { Change } from "@distri/store/watch/Change"
 import { Array as Arr, Effect } from "effect"
-import { type Job, Jobs } from "../../src/internal/storage/collections.ts"
+import { type Job, Jobs } from "../../src/storage/collections.ts"
 import { type Limits, type Plan, stoppedGroup, type Task } from "./plan.ts"
 
 interface Attempt {

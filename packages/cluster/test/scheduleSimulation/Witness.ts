@@ -2,8 +2,8 @@
 import { Database } from "@distri/core"
 import type { Change } from "@distri/store/watch/Change"
 import { Effect } from "effect"
-import { follow } from "../../src/internal/jobs/changes.ts"
-import { type Job, Jobs, type Schedule, Schedules } from "../../src/internal/storage/collections.ts"
+import { follow } from "../../src/jobs/changes.ts"
+import { type Job, Jobs, type Schedule, Schedules } from "../../src/storage/collections.ts"
 import { debounce, type Plan, skewMs } from "./plan.ts"
 
 type Span = readonly [fromMs: number, toMs: number]

@@ -8,9 +8,9 @@
 import { Database } from "@distri/core"
 import type { Change } from "@distri/store/watch/Change"
 import { Clock, Effect } from "effect"
-import { Leases } from "../../src/internal/storage/collections.ts"
-import { leaseOf } from "../../src/internal/workflows/pure/Claim.ts"
-import * as Store from "../../src/internal/workflows/store.ts"
+import { Leases } from "../../src/storage/collections.ts"
+import { leaseOf } from "../../src/workflows/pure/Claim.ts"
+import * as Store from "../../src/workflows/store.ts"
 
 const tokens = /<([^<>#]+)#\d+>/g
 

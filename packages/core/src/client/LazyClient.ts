@@ -12,17 +12,18 @@ import type * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Semaphore from "effect/Semaphore"
-import type { Pin } from "../database/collection/internal/pin.ts"
-import type { InvalidAddress } from "../transport/Address.ts"
-import type { Transport } from "../transport/Transport.ts"
-import { CloudUnreachable } from "./CallError.ts"
-import { makePin } from "./Interceptor.ts"
-import * as Members from "./internal/members.ts"
-import { makeOthers, type OtherMembers } from "./internal/otherMembers.ts"
+import type { Pin } from "@distri/rpc/calls/pin"
+import type { InvalidAddress } from "@distri/rpc/transport/Address"
+import type { Transport } from "@distri/rpc/transport/Transport"
+import { CloudUnreachable } from "@distri/rpc/calls/CallError"
+import { makePin } from "@distri/rpc/calls/Interceptor"
+import * as Members from "./members.ts"
+import type { DatabaseMembers, Internals, MakeOthers } from "./protocol/ClientMembers.ts"
+import { makeOthers, type OtherMembers } from "./otherMembers.ts"
 
 interface Loader {
   /** The members of `Client` that use the database. After a failure, the next use tries to load them again. */
-  readonly database: Effect.Effect<Members.DatabaseMembers, CloudUnreachable>
+  readonly database: Effect.Effect<DatabaseMembers, CloudUnreachable>
 }
 
 interface Pinning {
@@ -42,7 +43,7 @@ export class LazyClient extends Context.Service<
     Members.layer((make) => Layer.effect(LazyClient, make), options, makeRest)
 }
 
-const makeRest = Effect.fnUntraced(function* (internals: Members.Internals) {
+const makeRest = Effect.fnUntraced(function* (internals: Internals) {
   return {
     ...(yield* makeLoader(internals)),
     ...(yield* makeOthers(internals)),
@@ -51,7 +52,7 @@ const makeRest = Effect.fnUntraced(function* (internals: Members.Internals) {
 })
 
 const load = Effect.tryPromise({
-  try: () => import("./internal/loadedDatabase.ts"),
+  try: () => import("./database/loadedDatabase.ts"),
   catch: (error) =>
     new CloudUnreachable({
       service: "the database",
@@ -59,10 +60,10 @@ const load = Effect.tryPromise({
     })
 })
 
-const makeLoader: Members.MakeOthers<Loader> = (internals) =>
+const makeLoader: MakeOthers<Loader> = (internals) =>
   Effect.map(Effect.context<Effect.Services<ReturnType<typeof makeLoader>>>(), (context) => {
     const once = Semaphore.makeUnsafe(1)
-    let members: Members.DatabaseMembers | undefined
+    let members: DatabaseMembers | undefined
     const build = Effect.gen(function* () {
       const { makeDatabase } = yield* load
       // In the client's context and scope, so that the members keep nothing of their first caller.

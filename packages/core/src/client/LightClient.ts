@@ -6,9 +6,9 @@ import * as Context from "effect/Context"
 import type * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
-import type { InvalidAddress } from "../transport/Address.ts"
-import type { Transport } from "../transport/Transport.ts"
-import * as Members from "./internal/members.ts"
+import type { InvalidAddress } from "@distri/rpc/transport/Address"
+import type { Transport } from "@distri/rpc/transport/Transport"
+import * as Members from "./members.ts"
 
 /** @category services */
 export class LightClient extends Context.Service<LightClient, Members.LightMembers>()(

@@ -5,12 +5,12 @@ import * as Random from "effect/Random"
 import * as Result from "effect/Result"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
-import type * as Presence from "../functions/Presence.ts"
-import { definitionOf, type Frame, pingMs } from "../functions/protocol/PresenceService.ts"
-import { jsonText } from "../rpc/codec/jsonText.ts"
-import type * as Service from "../rpc/Service.ts"
-import type { StreamError } from "./CallError.ts"
-import type { FullClient } from "./Client.ts"
+import type * as Presence from "@distri/functions/Presence"
+import { definitionOf, type Frame, pingMs } from "@distri/functions/protocol/PresenceService"
+import { jsonText } from "@distri/rpc/codec/json/jsonText"
+import type * as Service from "@distri/rpc/service/Service"
+import type { StreamError } from "@distri/rpc/calls/CallError"
+import type { FullClient } from "./protocol/ClientMembers.ts"
 
 /** The other entries of a room, or why the caller is not in it. @category models */
 export type Others<P extends Presence.Any> = Result.Result<

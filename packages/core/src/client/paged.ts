@@ -1,10 +1,10 @@
 /** Follows the pages of a query as one list. `pure/PagedList.ts` has the rules. */
 import * as Result from "effect/Result"
 import type * as Schema from "effect/Schema"
-import type * as Query from "../functions/Query.ts"
-import { InvalidPayload } from "../rpc/codec/JsonCodec.ts"
-import type * as Service from "../rpc/Service.ts"
-import type { Current, Follow } from "./internal/live.ts"
+import type * as Query from "@distri/functions/Query"
+import { InvalidPayload } from "@distri/rpc/request/InvalidPayload"
+import type * as Service from "@distri/rpc/service/Service"
+import type { Current, Follow } from "./live/live.ts"
 import { type Cursor, type Failure, type Outcome, type Page, PagedList } from "./pure/PagedList.ts"
 
 /** What a live list has besides the fields of a page. @category models */

@@ -19,7 +19,7 @@
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
-import type { Server } from "../rpc/Server.ts"
+import type { Server } from "@distri/rpc/server/Server"
 
 /** Reserved for the steps after the handlers finish, so that the whole drain fits into `drainTimeout`. */
 const closingTime = Duration.seconds(5)
@@ -62,7 +62,6 @@ interface Options {
  * to interruption.
  *
  * @category constructors
- * @since 0.1.0
  */
 export const drain = Effect.fnUntraced(function* (options: Options) {
   const { announce, clientCount, server } = options

@@ -1,6 +1,6 @@
 /** Lets a gateway ask the gate of a node. Its own definition of a collection may lack the rules (AC8). */
 import * as Schema from "effect/Schema"
-import * as Service from "../rpc/Service.ts"
+import * as Service from "@distri/rpc/service/Service"
 
 /** Only a node with users offers it. @category services */
 export class GateService extends Service.make("distri/Gate", {

@@ -5,7 +5,6 @@ import * as Schema from "effect/Schema"
  * The option `data` is set, but no `Disk` service was provided.
  *
  * @category errors
- * @since 0.1.0
  */
 export class NoDisk extends Schema.TaggedError<NoDisk>()("NoDisk", { data: Schema.String }) {
   override get message() {

@@ -5,9 +5,9 @@
 import * as Effect from "effect/Effect"
 import type * as Rpc from "effect/rpc/Rpc"
 import * as Schema from "effect/Schema"
-import * as Service from "../rpc/Service.ts"
-import type { UpdateInfo } from "../rpc/UpdateInfo.ts"
-import type { Address } from "../transport/Address.ts"
+import * as Service from "@distri/rpc/service/Service"
+import type { UpdateInfo } from "@distri/rpc/wire/UpdateInfo"
+import type { Address } from "@distri/rpc/transport/Address"
 
 /** `kind` is `query`, `mutation` or `service`, or a word of a later release. @category schemas */
 export const ServiceKind = Schema.Struct({

@@ -5,10 +5,12 @@ import * as Fiber from "effect/Fiber"
 import type * as Layer from "effect/Layer"
 import type * as Scope from "effect/Scope"
 import type * as SecureRandom from "effect/crypto/SecureRandom"
-import type { Load } from "../rpc/Load.ts"
-import type { Transport } from "../transport/Transport.ts"
-import type * as Service from "../rpc/Service.ts"
-import type { CloudNode, CloudNodeOptions } from "./CloudNode.ts"
+import type { Load } from "@distri/rpc/base/Load"
+import type { Transport } from "@distri/rpc/transport/Transport"
+import type * as Service from "@distri/rpc/service/Service"
+import type { NodeId } from "@distri/rpc/wire/UpdateInfo"
+import type { Stats } from "@distri/features/monitoring/Stats"
+import type { CloudNodeOptions } from "./options/CloudNodeOptions.ts"
 
 /** Starts a gateway, with the `Client` and the platform of its fiber. A name is as in `POST /hooks/:id`. */
 export type OpenRoutes = Effect.Effect<
@@ -39,7 +41,7 @@ export interface Simulator {
   /** Lets the workers of queues notice at once that the clock was set ahead. */
   wakeWorkers?: () => void
   /** Set when it has started. */
-  node?: CloudNode["Service"]
+  node?: { readonly node: NodeId; readonly stats: Effect.Effect<Stats> }
   context?: Context.Context<never>
 }
 

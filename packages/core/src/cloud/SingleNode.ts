@@ -3,10 +3,10 @@
  * first was started with a data folder and without the address of another node.
  */
 import * as Effect from "effect/Effect"
-import * as Service from "../rpc/Service.ts"
-import type { UpdateInfo } from "../rpc/UpdateInfo.ts"
-import type { NodePart } from "./NodePart.ts"
-import type { Stats } from "./Stats.ts"
+import * as Service from "@distri/rpc/service/Service"
+import type { UpdateInfo } from "@distri/rpc/wire/UpdateInfo"
+import type { NodePart } from "@distri/features/node/NodePart"
+import type { Stats } from "@distri/features/monitoring/Stats"
 
 /** Offering it is the message: neither `Stats` nor a report can gain a field. */
 class SingleNode extends Service.make("distri/SingleNode", { repeat: "read", always: true }) {}

@@ -35,7 +35,6 @@ export * from "./pure/EnvelopeError.ts"
  * The maximum size of the content to seal: 16 MiB.
  *
  * @category constants
- * @since 0.1.0
  */
 export const contentMaxBytes = 16 * 1024 * 1024
 
@@ -43,7 +42,6 @@ export const contentMaxBytes = 16 * 1024 * 1024
  * The size of a `ContentKey`.
  *
  * @category constants
- * @since 0.1.0
  */
 export const keyBytes = 32
 
@@ -52,7 +50,6 @@ export const keyBytes = 32
  * gives the bytes.
  *
  * @category schemas
- * @since 0.1.0
  */
 export const ContentKey = Schema.Redacted(
   Schema.Uint8Array.check(
@@ -68,7 +65,6 @@ export type ContentKey = typeof ContentKey.Type
  * Sealed bytes without their key: the part that is stored in a file or picture.
  *
  * @category models
- * @since 0.1.0
  */
 export interface SealedBody {
   /** 16 random bytes, authenticated together with the body: replacing either makes decryption fail. */
@@ -77,10 +73,7 @@ export interface SealedBody {
   readonly body: Uint8Array
 }
 
-/**
- * @category models
- * @since 0.1.0
- */
+/** @category models */
 export interface Sealed extends SealedBody {
   readonly key: ContentKey
 }
@@ -97,7 +90,6 @@ const additionalData = (sealId: Uint8Array) => concat([domainLabel, sealId])
  * Seals `content`, 1 byte to 16 MiB, under a key of its own.
  *
  * @category functions
- * @since 0.1.0
  */
 export const seal: (content: Uint8Array) => Effect.Effect<Sealed, SealError, Aead | SecureRandom> =
   Effect.fnUntraced(function* (content) {
@@ -123,7 +115,6 @@ export const seal: (content: Uint8Array) => Effect.Effect<Sealed, SealError, Aea
  * and returns no partial content.
  *
  * @category functions
- * @since 0.1.0
  */
 export const unseal: (
   sealed: SealedBody,
@@ -150,7 +141,6 @@ export const unseal: (
  * Decrypts a file that `toBytes` made.
  *
  * @category functions
- * @since 0.1.0
  */
 export const open = (
   file: Uint8Array,
@@ -162,7 +152,6 @@ export const open = (
  * The sealed body as a file: 32 bytes of header, then the body. Its usual extension is `.dst`.
  *
  * @category functions
- * @since 0.1.0
  */
 export const toBytes = ({ body, sealId }: SealedBody): Uint8Array =>
   concat([EnvelopeHeader.write(fileCarrierBits, sealId, body.length), body])
@@ -172,7 +161,6 @@ export const toBytes = ({ body, sealId }: SealedBody): Uint8Array =>
  * length in the header. The body is a view of `file`, not a copy.
  *
  * @category functions
- * @since 0.1.0
  */
 export const fromBytes: (file: Uint8Array) => Effect.Effect<SealedBody, HeaderError> =
   Effect.fnUntraced(function* (file) {
@@ -189,7 +177,6 @@ export const fromBytes: (file: Uint8Array) => Effect.Effect<SealedBody, HeaderEr
  * Concatenates the key and the file, for a service that returns both as one byte array.
  *
  * @category functions
- * @since 0.1.0
  */
 export const join = (key: ContentKey, file: Uint8Array): Uint8Array =>
   concat([Redacted.value(key), file])
@@ -199,7 +186,6 @@ export const join = (key: ContentKey, file: Uint8Array): Uint8Array =>
  * reply has 32 bytes or fewer. The file is a view of `reply`, not a copy.
  *
  * @category functions
- * @since 0.1.0
  */
 export const split = (
   reply: Uint8Array
@@ -215,7 +201,6 @@ export const split = (
  * A key from its 32 bytes, for a program that stored them.
  *
  * @category constructors
- * @since 0.1.0
  */
 export const contentKey = (bytes: Uint8Array): ContentKey =>
   Redacted.make(bytes, { label: "ContentKey" })

@@ -13,7 +13,6 @@ import { sanitize } from "./pure/sanitize.ts"
  * The string is not a valid invite for this cloud.
  *
  * @category errors
- * @since 0.1.0
  */
 export class InviteInvalid extends Schema.TaggedError<InviteInvalid>()("InviteInvalid", {}) {
   override get message() {
@@ -25,7 +24,6 @@ export class InviteInvalid extends Schema.TaggedError<InviteInvalid>()("InviteIn
  * The invite has expired.
  *
  * @category errors
- * @since 0.1.0
  */
 export class InviteExpired extends Schema.TaggedError<InviteExpired>()("InviteExpired", {}) {
   override get message() {
@@ -37,7 +35,6 @@ export class InviteExpired extends Schema.TaggedError<InviteExpired>()("InviteEx
  * A peer with another key has already used the invite.
  *
  * @category errors
- * @since 0.1.0
  */
 export class InviteUsed extends Schema.TaggedError<InviteUsed>()("InviteUsed", {}) {
   override get message() {
@@ -49,7 +46,6 @@ export class InviteUsed extends Schema.TaggedError<InviteUsed>()("InviteUsed", {
  * A peer with another key has enrolled under the name. Names are never reassigned.
  *
  * @category errors
- * @since 0.1.0
  */
 export class NameInUse extends Schema.TaggedError<NameInUse>()("NameInUse", {
   peer: Schema.String
@@ -63,7 +59,6 @@ export class NameInUse extends Schema.TaggedError<NameInUse>()("NameInUse", {
  * No peer with this id or name has enrolled.
  *
  * @category errors
- * @since 0.1.0
  */
 export class UnknownPeer extends Schema.TaggedError<UnknownPeer>()("UnknownPeer", {
   peer: Schema.String
@@ -77,7 +72,6 @@ export class UnknownPeer extends Schema.TaggedError<UnknownPeer>()("UnknownPeer"
  * A grant or a card lacks a valid signature of the expected peer.
  *
  * @category errors
- * @since 0.1.0
  */
 export class BadSignature extends Schema.TaggedError<BadSignature>()("BadSignature", {
   kind: Schema.String
@@ -92,7 +86,6 @@ export class BadSignature extends Schema.TaggedError<BadSignature>()("BadSignatu
  * or another cloud.
  *
  * @category errors
- * @since 0.1.0
  */
 export class WrongKind extends Schema.TaggedError<WrongKind>()("WrongKind", {
   kind: Schema.String,
@@ -107,7 +100,6 @@ export class WrongKind extends Schema.TaggedError<WrongKind>()("WrongKind", {
  * The resource name is invalid. The message omits it, since it may contain terminal escape sequences.
  *
  * @category errors
- * @since 0.1.0
  */
 export class InvalidName extends Schema.TaggedError<InvalidName>()("InvalidName", {
   issue: Schema.String
@@ -121,7 +113,6 @@ export class InvalidName extends Schema.TaggedError<InvalidName>()("InvalidName"
  * The catalog has no such entry: the owner never published it, or has withdrawn it.
  *
  * @category errors
- * @since 0.1.0
  */
 export class NoSuchResource extends Schema.TaggedError<NoSuchResource>()("NoSuchResource", {
   resource: Schema.String
@@ -135,7 +126,6 @@ export class NoSuchResource extends Schema.TaggedError<NoSuchResource>()("NoSuch
  * The owner tried to deny a request for views that the viewer has not made.
  *
  * @category errors
- * @since 0.1.0
  */
 export class NoSuchRequest extends Schema.TaggedError<NoSuchRequest>()("NoSuchRequest", {
   resource: Schema.String
@@ -150,7 +140,6 @@ export class NoSuchRequest extends Schema.TaggedError<NoSuchRequest>()("NoSuchRe
  * error reveals nothing about the grants of other peers.
  *
  * @category errors
- * @since 0.1.0
  */
 export class NoSuchGrant extends Schema.TaggedError<NoSuchGrant>()("NoSuchGrant", {}) {
   override get message() {
@@ -162,7 +151,6 @@ export class NoSuchGrant extends Schema.TaggedError<NoSuchGrant>()("NoSuchGrant"
  * The viewer has asked for views of a resource, but its grant for the same content still has some.
  *
  * @category errors
- * @since 0.1.0
  */
 export class AlreadyGranted extends Schema.TaggedError<AlreadyGranted>()("AlreadyGranted", {
   remaining: Schema.Natural
@@ -176,7 +164,6 @@ export class AlreadyGranted extends Schema.TaggedError<AlreadyGranted>()("Alread
  * All views of the grant are used.
  *
  * @category errors
- * @since 0.1.0
  */
 export class Exhausted extends Schema.TaggedError<Exhausted>()("Exhausted", {}) {
   override get message() {
@@ -188,7 +175,6 @@ export class Exhausted extends Schema.TaggedError<Exhausted>()("Exhausted", {}) 
  * The owner has ended the grant.
  *
  * @category errors
- * @since 0.1.0
  */
 export class Revoked extends Schema.TaggedError<Revoked>()("Revoked", {}) {
   override get message() {
@@ -200,7 +186,6 @@ export class Revoked extends Schema.TaggedError<Revoked>()("Revoked", {}) {
  * The grant has expired.
  *
  * @category errors
- * @since 0.1.0
  */
 export class Expired extends Schema.TaggedError<Expired>()("Expired", {}) {
   override get message() {
@@ -212,7 +197,6 @@ export class Expired extends Schema.TaggedError<Expired>()("Expired", {}) {
  * The owner has published different content under the name since the grant was made. No view is spent.
  *
  * @category errors
- * @since 0.1.0
  */
 export class ContentReplaced extends Schema.TaggedError<ContentReplaced>()("ContentReplaced", {
   resource: Schema.String
@@ -227,7 +211,6 @@ export class ContentReplaced extends Schema.TaggedError<ContentReplaced>()("Cont
  * is spent.
  *
  * @category errors
- * @since 0.1.0
  */
 export class ContentDamaged extends Schema.TaggedError<ContentDamaged>()("ContentDamaged", {
   resource: Schema.String
@@ -242,7 +225,6 @@ export class ContentDamaged extends Schema.TaggedError<ContentDamaged>()("Conten
  * share. In the second case, one view has been spent.
  *
  * @category errors
- * @since 0.1.0
  */
 export class GrantUnusable extends Schema.TaggedError<GrantUnusable>()("GrantUnusable", {
   owner: Schema.String
@@ -256,7 +238,6 @@ export class GrantUnusable extends Schema.TaggedError<GrantUnusable>()("GrantUnu
  * The peer has reached the `PeerLimits` maximum for `what`.
  *
  * @category errors
- * @since 0.1.0
  */
 export class PeerLimitReached extends Schema.TaggedError<PeerLimitReached>()("PeerLimitReached", {
   what: Schema.Literals(["resources", "open requests", "grants"]),
@@ -276,7 +257,6 @@ export class PeerLimitReached extends Schema.TaggedError<PeerLimitReached>()("Pe
  * The peer has exceeded a node's per-minute limit of connections or views.
  *
  * @category errors
- * @since 0.1.0
  */
 export class RateLimited extends Schema.TaggedError<RateLimited>()("RateLimited", {
   what: Schema.Literals(["connections", "views"]),
@@ -291,7 +271,6 @@ export class RateLimited extends Schema.TaggedError<RateLimited>()("RateLimited"
  * The other end of a connection does not hold the key of the expected peer. Nothing was sent to it.
  *
  * @category errors
- * @since 0.1.0
  */
 export class IdentityMismatch extends Schema.TaggedError<IdentityMismatch>()("IdentityMismatch", {
   peer: Schema.String
@@ -305,7 +284,6 @@ export class IdentityMismatch extends Schema.TaggedError<IdentityMismatch>()("Id
  * All attempts to connect to the peer failed. `tried` lists each route (`way`) and why it failed (`why`).
  *
  * @category errors
- * @since 0.1.0
  */
 export class PeerUnreachable extends Schema.TaggedError<PeerUnreachable>()("PeerUnreachable", {
   peer: Schema.String,

@@ -1,12 +1,9 @@
 /** The limits of peers, and of the nodes that serve them. A layer reads them once, when it is built. */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import * as Options from "../Options.ts"
+import * as Options from "@distri/rpc/base/Options"
 
-/**
- * @category configuration
- * @since 0.1.0
- */
+/** @category configuration */
 export interface PeerLimits {
   /** On a node: published resources per owner. */
   readonly resourcesMax: number
@@ -34,10 +31,7 @@ export interface PeerLimits {
 
 const mebibyte = 1024 * 1024
 
-/**
- * @category configuration
- * @since 0.1.0
- */
+/** @category configuration */
 export const defaultPeerLimits: PeerLimits = {
   resourcesMax: 1000,
   requestsMax: 100,
@@ -56,7 +50,6 @@ export const defaultPeerLimits: PeerLimits = {
  * To change a limit, provide `Layer.succeed(PeerLimits, { ...defaultPeerLimits, relaysMax: 64 })`.
  *
  * @category configuration
- * @since 0.1.0
  */
 export const PeerLimits = Context.Reference<PeerLimits>("@distri/core/peer/PeerLimits", {
   defaultValue: () => defaultPeerLimits

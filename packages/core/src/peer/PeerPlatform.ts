@@ -15,20 +15,19 @@ import type * as Arr from "effect/Array"
 import type * as Effect from "effect/Effect"
 import type * as Redacted from "effect/Redacted"
 import type * as Scope from "effect/Scope"
-import type { Address } from "../transport/Address.ts"
-import type { Connection, ConnectionLost, Transport } from "../transport/Transport.ts"
+import type { Address } from "@distri/rpc/transport/Address"
+import type { Connection, ConnectionLost, Transport } from "@distri/rpc/transport/Transport"
 
-/** @category services @since 0.1.0 */
+/** @category services */
 export type Cryptography = Aead | Kdf | KeyAgreement | SecureRandom | Signature
 
-/** A 32-byte secret key. @category models @since 0.1.0 */
+/** A 32-byte secret key. @category models */
 export type Secret = Redacted.Redacted<Uint8Array>
 
 /**
  * The identity of this peer. Its private keys never leave the device.
  *
  * @category services
- * @since 0.1.0
  */
 export class PeerKeys extends Context.Service<
   PeerKeys,
@@ -52,7 +51,6 @@ export class PeerKeys extends Context.Service<
  * Mutually authenticated connections between peers: `Connection.proof` identifies the key of the other end.
  *
  * @category services
- * @since 0.1.0
  */
 export class PeerTransport extends Context.Service<
   PeerTransport,
@@ -74,7 +72,6 @@ export class PeerTransport extends Context.Service<
  * The operations for peers that need the cloud key. Only nodes have them.
  *
  * @category models
- * @since 0.1.0
  */
 export interface CloudKeys {
   /**
@@ -97,7 +94,6 @@ export interface CloudKeys {
  * Undefined in a process without the cloud key.
  *
  * @category references
- * @since 0.1.0
  */
 export const CloudKeys = Context.Reference<CloudKeys | undefined>("@distri/core/peer/CloudKeys", {
   defaultValue: () => undefined

@@ -10,17 +10,17 @@
  * `Grant.ts`). A view is one counted use of a grant. A credential is a peer's certificate.
  */
 import * as Schema from "effect/Schema"
-import type { CallError } from "../client/CallError.ts"
-import { DatabaseFull } from "../database/protocol/DatabaseError.ts"
-import { ResumeToken } from "../database/protocol/Documents.ts"
-import { Ambiguous, Unavailable } from "../log/ReplicatedLog.ts"
-import type { Identity } from "../rpc/Access.ts"
-import { Overloaded } from "../rpc/RpcError.ts"
-import * as Service from "../rpc/Service.ts"
-import { Address } from "../transport/Address.ts"
+import type { CallError } from "@distri/rpc/calls/CallError"
+import { DatabaseFull } from "@distri/database/protocol/DatabaseError"
+import { ResumeToken } from "@distri/database/protocol/Documents"
+import { Ambiguous, Unavailable } from "@distri/log/protocol/ReplicatedLog"
+import type { Identity } from "@distri/rpc/request/Access"
+import { Overloaded } from "@distri/rpc/request/RpcError"
+import * as Service from "@distri/rpc/service/Service"
+import { Address } from "@distri/rpc/transport/Address"
 import { ExpiresMs } from "./Grant.ts"
 import * as Errors from "./PeerError.ts"
-import { PeerId } from "../transport/PeerId.ts"
+import { PeerId } from "@distri/rpc/transport/PeerId"
 import type { TerminalState } from "./pure/Quota.ts"
 import {
   CatalogEntry,
@@ -52,7 +52,7 @@ export const grantEndedError = (state: TerminalState) =>
 /** What a service may fail with because it uses the cloud's database. @category errors */
 export type DatabaseError = (typeof databaseErrors)[number]["Type"]
 
-/** What any operation of a peer may fail with. @category errors @since 0.1.0 */
+/** What any operation of a peer may fail with. @category errors */
 export type CloudError = CallError | DatabaseError
 
 const withDatabaseErrors = <const Own extends ReadonlyArray<Schema.Top>>(...errors: Own) =>

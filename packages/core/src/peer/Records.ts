@@ -8,10 +8,10 @@ import { utf8Bytes } from "@distri/store/value/Canonical"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
-import { isClientName } from "../transport/Proof.ts"
+import { isClientName } from "@distri/rpc/transport/Proof"
 import { contentMaxBytes } from "./Envelope.ts"
 import { InvalidName } from "./PeerError.ts"
-import { PeerId } from "../transport/PeerId.ts"
+import { PeerId } from "@distri/rpc/transport/PeerId"
 import { sanitize } from "./pure/sanitize.ts"
 
 const findNameIssue = (name: string): string | undefined => {
@@ -21,7 +21,7 @@ const findNameIssue = (name: string): string | undefined => {
   return name === name.normalize() ? undefined : "it is not in Unicode form NFC"
 }
 
-/** 1 to 200 bytes in NFC, not a path, no control characters. @category schemas @since 0.1.0 */
+/** 1 to 200 bytes in NFC, not a path, no control characters. @category schemas */
 export const ResourceName = Schema.String.check(Schema.makeFilter(findNameIssue))
 
 /** Normalizes a resource name to NFC, because macOS decomposes accents, and validates it. */
@@ -51,9 +51,9 @@ export const Views = Schema.Int.check(Schema.isBetween({ minimum: 1, maximum: 1_
 /** 16 random bytes in hexadecimal. */
 export const RandomId = Schema.String.check(Schema.isPattern(/^[\da-f]{32}$/))
 
-/** @category schemas @since 0.1.0 */
+/** @category schemas */
 export const GrantId = RandomId.pipe(Schema.brand("@distri/core/peer/GrantId"))
-/** @category models @since 0.1.0 */
+/** @category models */
 export type GrantId = typeof GrantId.Type
 
 /** One version of a resource. `contentId` and `bytes` are the SHA-256 and the size of its envelope. */
@@ -65,19 +65,19 @@ export const Content = Schema.Struct({
 })
 export type Content = typeof Content.Type
 
-/** A peer that has joined the cloud. @category schemas @since 0.1.0 */
+/** A peer that has joined the cloud. @category schemas */
 export const PeerInfo = Schema.Struct({ id: PeerId, name: PeerName })
-/** @category models @since 0.1.0 */
+/** @category models */
 export type PeerInfo = typeof PeerInfo.Type
 
-/** A resource that its owner has published. @category schemas @since 0.1.0 */
+/** A resource that its owner has published. @category schemas */
 export const CatalogEntry = Schema.Struct({ owner: PeerId, ownerName: PeerName, ...Content.fields })
-/** @category models @since 0.1.0 */
+/** @category models */
 export type CatalogEntry = typeof CatalogEntry.Type
 
 const parties = { owner: PeerId, ownerName: PeerName, viewer: PeerId, viewerName: PeerName }
 
-/** A viewer's request for views of the resource `name`. @category schemas @since 0.1.0 */
+/** A viewer's request for views of the resource `name`. @category schemas */
 export const ResourceRequest = Schema.Struct({
   id: Schema.String,
   ...parties,
@@ -87,10 +87,10 @@ export const ResourceRequest = Schema.Struct({
   /** There is no state for a granted request, because the grant deletes the request. */
   state: Schema.Literals(["open", "denied"])
 })
-/** @category models @since 0.1.0 */
+/** @category models */
 export type ResourceRequest = typeof ResourceRequest.Type
 
-/** A grant of `limit` views of the resource `name`. @category schemas @since 0.1.0 */
+/** A grant of `limit` views of the resource `name`. @category schemas */
 export const GrantStatus = Schema.Struct({
   id: GrantId,
   ...parties,
@@ -103,7 +103,7 @@ export const GrantStatus = Schema.Struct({
   /** `null` if the grant never expires. */
   expires: Schema.NullOr(Schema.DateTimeUtcFromMillis)
 })
-/** @category models @since 0.1.0 */
+/** @category models */
 export type GrantStatus = typeof GrantStatus.Type
 
 /**
@@ -112,7 +112,6 @@ export type GrantStatus = typeof GrantStatus.Type
  * item was added (`entered`), updated (`changed`) or removed (`left`).
  *
  * @category models
- * @since 0.1.0
  */
 export type ListChange<A> =
   | { readonly kind: "list"; readonly items: ReadonlyArray<A> }
@@ -123,7 +122,6 @@ export type ListChange<A> =
  * event, emits all items again.
  *
  * @category combinators
- * @since 0.1.0
  */
 export const eachItem = <A, E>(changes: Stream.Stream<ListChange<A>, E>): Stream.Stream<A, E> =>
   changes.pipe(

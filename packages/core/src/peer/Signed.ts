@@ -11,10 +11,10 @@ import * as Effect from "effect/Effect"
 import * as Base64Url from "effect/encoding/Base64Url"
 import * as Redacted from "effect/Redacted"
 import * as Schema from "effect/Schema"
-import * as Sha256 from "../sha256.ts"
-import { textOf, utf8 } from "./internal/bytes.ts"
+import * as Sha256 from "@distri/rpc/base/sha256"
+import { textOf, utf8 } from "./bytes.ts"
 import { BadSignature, WrongKind } from "./PeerError.ts"
-import { PeerId } from "../transport/PeerId.ts"
+import { PeerId } from "@distri/rpc/transport/PeerId"
 import type { PeerKeys } from "./PeerPlatform.ts"
 
 /** `payload` is JSON, and `by` is the signer's Ed25519 public key. @category schemas */

@@ -3,7 +3,7 @@ import { assert } from "@effect/vitest"
 import { Duration, Effect, Layer, Schema } from "effect"
 import { RpcClient, RpcGroup } from "effect/rpc"
 import { Client, CurrentRequest, Service } from "../../src/index.ts"
-import { Load } from "../../src/rpc/Load.ts"
+import { Load } from "@distri/rpc/base/Load"
 import { clientAs, cloudKey } from "../../../harness/callers.ts"
 import { startNode, tagOf, test } from "../functions/users.ts"
 

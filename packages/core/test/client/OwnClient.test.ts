@@ -2,10 +2,10 @@
 import { assert } from "@effect/vitest"
 import { Context, Effect, Exit, Layer, Option, Schema, Scope } from "effect"
 import { RpcGroup } from "effect/rpc"
-import * as OwnClient from "../../src/client/OwnClient.ts"
+import * as OwnClient from "../../src/OwnClient.ts"
 import { Client, CloudNode, Mutation, Query, redirect, Service } from "../../src/index.ts"
-import { type Connection, Transport } from "../../src/transport/Transport.ts"
-import { Home } from "../../src/cloud/internal/handlerClient.ts"
+import { type Connection, Transport } from "@distri/rpc/transport/Transport"
+import { Home } from "../../src/client/protocol/handlerClient.ts"
 import { address, Echo } from "../../../harness/cloud.ts"
 import { test } from "../functions/users.ts"
 

@@ -3,7 +3,7 @@ import { it } from "@effect/vitest"
 import assert from "node:assert"
 import { Random } from "../../../simulation/src/random/Random.ts"
 import { type Cursor, type Failure, type Page, PagedList } from "../../src/client/pure/PagedList.ts"
-import * as Pin from "../../src/functions/pure/Pin.ts"
+import * as Pin from "@distri/functions/pure/Pin"
 
 const [limit, room] = [2, 8]
 

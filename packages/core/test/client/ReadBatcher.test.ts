@@ -1,14 +1,14 @@
 import { assert, it } from "@effect/vitest"
-import { CollectionNotFound } from "@distri/store/command/Refusal"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Option from "effect/Option"
 import * as TestClock from "effect/testing/TestClock"
-import type { Call } from "../../src/client/internal/remoteDocuments.ts"
-import * as ReadBatcher from "../../src/client/internal/readBatcher.ts"
-import type { ReadOptions } from "../../src/database/protocol/Documents.ts"
-import { NotReady } from "../../src/rpc/RpcError.ts"
-import { CurrentRequest } from "../../src/rpc/RequestContext.ts"
+import { CollectionNotFound } from "@distri/store/command/Refusal"
+import type { ReadOptions } from "@distri/database/protocol/Documents"
+import { NotReady } from "@distri/rpc/request/RpcError"
+import { CurrentRequest } from "@distri/rpc/request/RequestContext"
+import type { Call } from "../../src/client/protocol/ClientMembers.ts"
+import * as ReadBatcher from "../../src/client/database/readBatcher.ts"
 
 /** A request for many documents has `ids`, one for a single document `id`. */
 interface Payload {

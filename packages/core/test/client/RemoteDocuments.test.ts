@@ -2,10 +2,11 @@ import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as TestClock from "effect/testing/TestClock"
-import { CloudUnreachable, UnknownOutcome } from "../../src/client/CallError.ts"
-import * as RemoteDocuments from "../../src/client/internal/remoteDocuments.ts"
-import { CursorElsewhere } from "../../src/database/protocol/DatabaseError.ts"
-import { DeadlineExceeded, Draining, NotReady } from "../../src/rpc/RpcError.ts"
+import { CloudUnreachable, UnknownOutcome } from "@distri/rpc/calls/CallError"
+import { CursorElsewhere } from "@distri/database/protocol/DatabaseError"
+import { DeadlineExceeded, Draining, NotReady } from "@distri/rpc/request/RpcError"
+import * as RemoteDocuments from "../../src/client/database/remoteDocuments.ts"
+import type { Call } from "../../src/client/protocol/ClientMembers.ts"
 import { address } from "../../../harness/cloud.ts"
 
 const [service, node] = ["ReadCollection", "home"]
@@ -23,7 +24,7 @@ it.effect.each([
       const call = ((_service, _payload, { node } = {}) =>
         Effect.fail(
           node === undefined ? new CursorElsewhere({ home: address(7401) }) : answer
-        )) as RemoteDocuments.Call
+        )) as Call
       const { read } = yield* RemoteDocuments.make(call, () => Effect.succeed(true))
       const error = yield* Effect.flip(read({ collection: "a" }, { cursor: "c" }))
       assert.strictEqual(error._tag, expected)
@@ -41,7 +42,7 @@ it.effect("[DB19] retries a snapshot read if only the connection to its node was
           ? Effect.fail(new UnknownOutcome({ service, node: "home" }))
           : Effect.succeed(page)
       )
-    }) as RemoteDocuments.Call
+    }) as Call
     const { read } = yield* RemoteDocuments.make(call, () => Effect.succeed(true))
     assert.strictEqual((yield* read({ collection: "a" }, { cursor: "c" })).version, page.version)
   })
@@ -57,7 +58,7 @@ it.effect("[DB19] all attempts of a snapshot read share its timeout", () =>
           : new UnknownOutcome({ service, node })
       const record = Effect.sync(() => timeouts.push(timeout))
       return Effect.andThen(record, Effect.delay(Effect.fail(error), 300))
-    }) as RemoteDocuments.Call
+    }) as Call
     const { read } = yield* RemoteDocuments.make(call, () => Effect.succeed(true))
     const page = read({ collection: "a" }, { cursor: "c", timeout: 1000 })
     const fiber = yield* Effect.forkChild(Effect.flip(page))
@@ -74,7 +75,7 @@ it.effect(
       const call = ((_service, _payload, { node } = {}) => {
         assert.isUndefined(node)
         return Effect.fail(new CursorElsewhere({ home: address(7401) }))
-      }) as RemoteDocuments.Call
+      }) as Call
       const { read } = yield* RemoteDocuments.make(call, () => Effect.succeed(false))
       const error = yield* Effect.flip(read({ collection: "a" }, { cursor: "c" }))
       assert.strictEqual(error._tag, "CursorExpired")

@@ -4,11 +4,11 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import * as Scope from "effect/Scope"
-import { Unavailable } from "../../src/log/ReplicatedLog.ts"
-import { type CallError, UnknownOutcome } from "../../src/client/CallError.ts"
-import type { CallDetailed } from "../../src/client/internal/remoteDocuments.ts"
-import * as WriteBatcher from "../../src/client/internal/writeBatcher.ts"
-import { DeadlineExceeded, Overloaded } from "../../src/rpc/RpcError.ts"
+import { Unavailable } from "@distri/log/protocol/ReplicatedLog"
+import { type CallError, UnknownOutcome } from "@distri/rpc/calls/CallError"
+import { DeadlineExceeded, Overloaded } from "@distri/rpc/request/RpcError"
+import type { CallDetailed } from "../../src/client/protocol/ClientMembers.ts"
+import * as WriteBatcher from "../../src/client/database/writeBatcher.ts"
 
 type Answer = Effect.Effect<
   { readonly value: ReadonlyArray<unknown>; readonly unknownOutcome: CallError | undefined },

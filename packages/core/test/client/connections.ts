@@ -1,8 +1,8 @@
 /** Fake connections with scripted replies, for tests of the client. */
-import type { RunCall } from "../../src/client/internal/call.ts"
+import type { RunCall } from "@distri/rpc/calls/call"
 import * as Effect from "effect/Effect"
-import { type ClientConnection, type Reply, RequestLost } from "../../src/rpc/ClientConnection.ts"
-import type { RpcError } from "../../src/rpc/RpcError.ts"
+import { type ClientConnection, type Reply, RequestLost } from "@distri/rpc/wire/ClientConnection"
+import type { RpcError } from "@distri/rpc/request/RpcError"
 import { nodeId } from "../cloud/support.ts"
 
 const load = { inFlight: 0, queued: 0, meanMs: 0, log: "", version: 0 }

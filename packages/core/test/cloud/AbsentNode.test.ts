@@ -7,7 +7,7 @@ import * as Fiber from "effect/Fiber"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Schema from "effect/Schema"
 import * as Scope from "effect/Scope"
-import * as Service from "../../src/rpc/Service.ts"
+import * as Service from "@distri/rpc/service/Service"
 import { simulated } from "../../../harness/simulated.ts"
 import { Base, NodeServices, startClient, startNode } from "../../../harness/cloud.ts"
 

@@ -18,9 +18,9 @@ import {
   type CloudNodeOptions,
   TakeBackup
 } from "../../src/index.ts"
-import { Disk } from "../../src/log/storage/Disk.ts"
-import { isSegment, isSnapshot, replaceFile } from "../../src/log/storage/internal/dataFolder.ts"
-import { inspectFolder } from "../../src/log/storage/Recovery.ts"
+import { Disk } from "@distri/log/storage/Disk"
+import { isSegment, isSnapshot, replaceFile } from "@distri/log/storage/dataFolder"
+import { inspectFolder } from "@distri/log/storage/Recovery"
 import { simulated } from "../../../harness/simulated.ts"
 import { clientAs, cloudKey, keyOf, local, nothing } from "../../../harness/callers.ts"
 import { address, Base, startClient, startNode } from "../../../harness/cloud.ts"

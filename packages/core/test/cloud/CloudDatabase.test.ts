@@ -8,8 +8,8 @@ import {
   AddDocument,
   CreateCollection,
   ReadCollection
-} from "../../src/database/node/DatabaseServices.ts"
-import { StatsService } from "../../src/cloud/PublicServices.ts"
+} from "@distri/database/node/DatabaseServices"
+import { StatsService } from "@distri/features/monitoring/PublicServices"
 import { simulated } from "../../../harness/simulated.ts"
 import { address, Base, startClient, startNode } from "../../../harness/cloud.ts"
 import { onEngines } from "../../../harness/tags.ts"

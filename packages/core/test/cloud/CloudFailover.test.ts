@@ -1,11 +1,7 @@
 /** Clients do not notice stopped or partitioned nodes, as long as a majority remains. */
 import { assert, describe } from "@effect/vitest"
 import * as Effect from "effect/Effect"
-import {
-  AddDocument,
-  GetDocument,
-  ReadCollection
-} from "../../src/database/node/DatabaseServices.ts"
+import { AddDocument, GetDocument, ReadCollection } from "@distri/database/node/DatabaseServices"
 import { simulated } from "../../../harness/simulated.ts"
 import { address, Base, startClient } from "../../../harness/cloud.ts"
 import { countUp, leaderOf, makeNetwork, until } from "../../../harness/network.ts"

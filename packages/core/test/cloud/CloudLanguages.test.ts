@@ -6,14 +6,15 @@ import * as Layer from "effect/Layer"
 import * as SubscriptionRef from "effect/SubscriptionRef"
 import * as CommandCodec from "@distri/store/command/CommandCodec"
 import * as Language from "@distri/store/command/Language"
-import * as OtherNodesLayer from "../../src/cloud/internal/otherNodes.ts"
-import * as Backup from "../../src/database/node/Backup.ts"
-import { OtherNodes } from "../../src/database/node/internal/otherNodes.ts"
-import { languageOfService } from "../../src/database/protocol/numberedServices.ts"
+import { meetingMs } from "@distri/features/node/runningNodes"
+import * as Backup from "@distri/features/backup/Backup"
+import { OtherNodes } from "@distri/database/node/replica/otherNodes"
+import { languageOfService } from "@distri/database/protocol/numberedServices"
+import { LogMember } from "@distri/log/protocol/LogMember"
+import { ConnectionPool } from "@distri/rpc/nodes/ConnectionPool"
+import { NodeTable } from "@distri/rpc/nodes/NodeTable"
+import * as OtherNodesLayer from "../../src/cloud/otherNodes.ts"
 import { TakeBackup } from "../../src/index.ts"
-import { LogMember } from "../../src/log/LogMember.ts"
-import { ConnectionPool } from "../../src/nodes/ConnectionPool.ts"
-import { NodeTable } from "../../src/nodes/NodeTable.ts"
 import { Base, startClient, startNode } from "../../../harness/cloud.ts"
 import { makeNetwork } from "../../../harness/network.ts"
 import { simulated } from "../../../harness/simulated.ts"
@@ -90,7 +91,7 @@ simulated("[WR10] on an engine, a node that starts without a leader waits to mee
       Effect.delay(SubscriptionRef.set(nodes, new Map([viewOf("old", 5)])), "2 seconds")
     )
     assert.lengthOf(yield* outdatedFor(6), 1)
-    assert.isBelow((yield* Clock.currentTimeMillis) - startMs, OtherNodesLayer.meetingMs)
+    assert.isBelow((yield* Clock.currentTimeMillis) - startMs, meetingMs)
   })
 )
 

@@ -2,7 +2,7 @@
 import { assert, describe } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
-import { AddDocument, GetDocument } from "../../src/database/node/DatabaseServices.ts"
+import { AddDocument, GetDocument } from "@distri/database/node/DatabaseServices"
 import { simulated } from "../../../harness/simulated.ts"
 import { address, Base, startClient, startNode } from "../../../harness/cloud.ts"
 import { countUp, leaderOf, makeNetwork, until } from "../../../harness/network.ts"

@@ -7,7 +7,7 @@ import * as Logger from "effect/Logger"
 import * as Result from "effect/Result"
 import * as Schedule from "effect/Schedule"
 import * as Scope from "effect/Scope"
-import { Transport } from "../../src/transport/Transport.ts"
+import { Transport } from "@distri/rpc/transport/Transport"
 import { simulated } from "../../../harness/simulated.ts"
 import {
   address,

@@ -3,7 +3,7 @@
 import { assert, it } from "@effect/vitest"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
-import * as Stats from "../../src/cloud/Stats.ts"
+import * as Stats from "@distri/features/monitoring/Stats"
 import { passing } from "../passing.ts"
 import { Base, Echo, startClient } from "../../../harness/cloud.ts"
 import { makeNetwork } from "../../../harness/network.ts"

@@ -7,9 +7,9 @@ import { makeNetwork, type Running } from "../../../harness/network.ts"
 import { simulated } from "../../../harness/simulated.ts"
 import { DiskImage } from "../../../simulation/src/disk/DiskImage.ts"
 import * as SimDisk from "../../../simulation/src/disk/SimDisk.ts"
-import { GetDocument } from "../../src/database/node/DatabaseServices.ts"
+import { GetDocument } from "@distri/database/node/DatabaseServices"
 import { TakeBackup } from "../../src/index.ts"
-import { Disk } from "../../src/log/storage/Disk.ts"
+import { Disk } from "@distri/log/storage/Disk"
 import { bodyOf, Items, items, tagOf, test } from "../functions/mutations.ts"
 
 const computeOnly = { voter: false }

@@ -1,9 +1,9 @@
 import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
-import { makeVersionReader } from "../../src/cloud/internal/databaseVersion.ts"
-import { Database } from "../../src/database/node/Database.ts"
-import { LogId, LogIndex, ReplicatedLog, Unavailable } from "../../src/log/ReplicatedLog.ts"
+import { makeVersionReader } from "../../src/cloud/databaseVersion.ts"
+import { Database } from "@distri/database/node/Database"
+import { LogId, LogIndex, ReplicatedLog, Unavailable } from "@distri/log/protocol/ReplicatedLog"
 
 it.effect("[LM20] a node reports the log that it follows now, not one that it abandoned", () =>
   Effect.gen(function* () {

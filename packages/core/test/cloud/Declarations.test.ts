@@ -4,7 +4,7 @@ import { assert } from "@effect/vitest"
 import { Cause, Clock, DateTime, Duration, Effect, Exit, Fiber, Schema } from "effect"
 import { startClient } from "../../../harness/cloud.ts"
 import { Backup, Collection, Database, db, TakeBackup } from "../../src/index.ts"
-import { rawOf } from "../../src/database/node/RawDatabase.ts"
+import { rawOf } from "@distri/database/node/RawDatabase"
 import { doc } from "../database/releases.ts"
 import { type Cloud, onDisk, test } from "../functions/mutations.ts"
 

@@ -1,6 +1,6 @@
 /** Placement in virtual time: what the rule does to queues, not what it does in one call. */
 import { assert, describe, it } from "@effect/vitest"
-import * as Placement from "../../src/nodes/pure/Placement.ts"
+import * as Placement from "@distri/rpc/nodes/pure/Placement"
 import { measure } from "./herd.ts"
 
 const equal = (nodes: number) => Array.from({ length: nodes }, () => 1)

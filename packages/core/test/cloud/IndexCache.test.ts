@@ -8,10 +8,10 @@ import { address, Base, startClient } from "../../../harness/cloud.ts"
 import { simulated } from "../../../harness/simulated.ts"
 import { DiskImage } from "../../../simulation/src/disk/DiskImage.ts"
 import * as SimDisk from "../../../simulation/src/disk/SimDisk.ts"
-import { Database } from "../../src/database/node/Database.ts"
+import { Database } from "@distri/database/node/Database"
 import { CloudNode, Collection } from "../../src/index.ts"
-import { Disk } from "../../src/log/storage/Disk.ts"
-import { makeCache } from "../../src/log/storage/SnapshotFiles.ts"
+import { Disk } from "@distri/log/storage/Disk"
+import { makeCache } from "@distri/log/storage/SnapshotFiles"
 
 class Notes extends Collection.make("notes", {
   document: Schema.Struct({ _id: Schema.String, text: Schema.String }),

@@ -21,7 +21,7 @@ import {
   Query,
   Service
 } from "../../src/index.ts"
-import { defaultLimits, limitsFor } from "../../src/rpc/pure/AdmissionState.ts"
+import { defaultLimits, limitsFor } from "@distri/rpc/admission/pure/AdmissionState"
 import { json, type Needs, startNode, test } from "../functions/users.ts"
 import { assertRefuses } from "../../../harness/optionTables.ts"
 import { clientAs, cloudKey } from "../../../harness/callers.ts"

@@ -2,9 +2,9 @@
 import { assert, describe } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import type { UserOperation } from "@distri/store/command/Command"
-import { Refuse } from "../../src/cloud/AccessServices.ts"
-import { StatsService } from "../../src/cloud/PublicServices.ts"
-import * as MemoryTransport from "../../src/transport/MemoryTransport.ts"
+import { Refuse } from "@distri/features/admin/AccessServices"
+import { StatsService } from "@distri/features/monitoring/PublicServices"
+import * as MemoryTransport from "@distri/rpc/transport/MemoryTransport"
 import { simulated } from "../../../harness/simulated.ts"
 import {
   asked,

@@ -8,12 +8,12 @@ import { Tasks } from "../../../harness/damage.ts"
 import { simulated } from "../../../harness/simulated.ts"
 import { DiskImage } from "../../../simulation/src/disk/DiskImage.ts"
 import * as SimDisk from "../../../simulation/src/disk/SimDisk.ts"
-import { Deployment } from "../../src/cloud/Deployment.ts"
-import * as NodePart from "../../src/cloud/NodePart.ts"
+import { Deployment } from "../../src/cloud/options/Deployment.ts"
+import * as NodePart from "@distri/features/node/NodePart"
 import { type CloudNodeOptions, Disk, Storage } from "../../src/index.ts"
-import { MemoryBucket } from "../../src/storage/MemoryBucket.ts"
-import { StandIn } from "../../src/storage/Storage.ts"
-import { StorageError } from "../../src/storage/StorageError.ts"
+import { MemoryBucket } from "@distri/database/protocol/storage/MemoryBucket"
+import { StandIn } from "@distri/database/protocol/storage/Storage"
+import { StorageError } from "@distri/database/protocol/storage/StorageError"
 
 const test = (name: string, body: () => Effect.fn.Return<void, unknown, any>) =>
   simulated(

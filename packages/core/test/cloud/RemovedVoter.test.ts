@@ -2,8 +2,8 @@
 import { assert } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
-import type { CloudNode } from "../../src/cloud/CloudNode.ts"
-import { AddDocument, GetDocument } from "../../src/database/node/DatabaseServices.ts"
+import type { CloudNode } from "../../src/CloudNode.ts"
+import { AddDocument, GetDocument } from "@distri/database/node/DatabaseServices"
 import { simulated } from "../../../harness/simulated.ts"
 import { address, Base, startClient, startNode } from "../../../harness/cloud.ts"
 

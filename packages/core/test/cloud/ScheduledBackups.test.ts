@@ -13,8 +13,8 @@ import { shiftedClock } from "../../../harness/shiftedClock.ts"
 import { simulated } from "../../../harness/simulated.ts"
 import { DiskImage } from "../../../simulation/src/disk/DiskImage.ts"
 import * as SimDisk from "../../../simulation/src/disk/SimDisk.ts"
-import { Extension } from "../../src/cloud/Extension.ts"
-import { RenewalMs } from "../../src/cloud/internal/storage/claim.ts"
+import { Extension } from "@distri/features/node/Extension"
+import { RenewalMs } from "@distri/features/backup/claim"
 import {
   Backup,
   type CloudNodeOptions,
@@ -23,14 +23,14 @@ import {
   StorageStats,
   TakeBackup
 } from "../../src/index.ts"
-import * as Collection from "../../src/database/collection/Collection.ts"
-import { StoredFile } from "../../src/database/protocol/StoredFile.ts"
-import { replaceFile } from "../../src/log/storage/internal/dataFolder.ts"
-import { MemoryBucket } from "../../src/storage/MemoryBucket.ts"
-import { NodeStorage } from "../../src/storage/NodeStorage.ts"
-import * as Ownership from "../../src/storage/pure/Ownership.ts"
-import * as StoredBackups from "../../src/storage/pure/StoredBackups.ts"
-import { StorageError } from "../../src/storage/StorageError.ts"
+import * as Collection from "@distri/database/collection/Collection"
+import { StoredFile } from "@distri/database/protocol/StoredFile"
+import { replaceFile } from "@distri/log/storage/dataFolder"
+import { MemoryBucket } from "@distri/database/protocol/storage/MemoryBucket"
+import { NodeStorage } from "@distri/database/protocol/storage/NodeStorage"
+import * as Ownership from "@distri/features/backup/pure/Ownership"
+import * as StoredBackups from "@distri/features/backup/pure/StoredBackups"
+import { StorageError } from "@distri/database/protocol/storage/StorageError"
 
 /** The log of the running test. */
 const lines: Array<unknown> = []

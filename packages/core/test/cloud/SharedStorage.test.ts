@@ -12,8 +12,8 @@ import { shiftedClock } from "../../../harness/shiftedClock.ts"
 import { simulated } from "../../../harness/simulated.ts"
 import { DiskImage } from "../../../simulation/src/disk/DiskImage.ts"
 import * as SimDisk from "../../../simulation/src/disk/SimDisk.ts"
-import { RenewalMs } from "../../src/cloud/internal/storage/claim.ts"
-import { KeepFreeMs } from "../../src/database/node/internal/fileRecords.ts"
+import { RenewalMs } from "@distri/features/backup/claim"
+import { KeepFreeMs } from "@distri/database/node/files/fileRecords"
 import {
   Backup,
   CloudNode,
@@ -24,9 +24,9 @@ import {
   Files,
   Storage
 } from "../../src/index.ts"
-import { replaceFile } from "../../src/log/storage/internal/dataFolder.ts"
-import { MemoryBucket } from "../../src/storage/MemoryBucket.ts"
-import { StorageError } from "../../src/storage/StorageError.ts"
+import { replaceFile } from "@distri/log/storage/dataFolder"
+import { MemoryBucket } from "@distri/database/protocol/storage/MemoryBucket"
+import { StorageError } from "@distri/database/protocol/storage/StorageError"
 
 const { RUNS = 8, SEED = 1 } = process.env
 const keep = 3

@@ -9,12 +9,12 @@ import { long } from "../../../harness/tags.ts"
 import { DiskImage } from "../../../simulation/src/disk/DiskImage.ts"
 import * as SimDisk from "../../../simulation/src/disk/SimDisk.ts"
 import { Simulator } from "../../src/cloud/Simulator.ts"
-import { Database } from "../../src/database/node/Database.ts"
+import { Database } from "@distri/database/node/Database"
 import { CloudNode, Collection } from "../../src/index.ts"
-import { LogMember } from "../../src/log/LogMember.ts"
-import { LogIndex } from "../../src/log/ReplicatedLog.ts"
-import { Disk } from "../../src/log/storage/Disk.ts"
-import * as Prometheus from "../../src/Prometheus.ts"
+import { LogMember } from "@distri/log/protocol/LogMember"
+import { LogIndex } from "@distri/log/protocol/ReplicatedLog"
+import { Disk } from "@distri/log/storage/Disk"
+import * as Prometheus from "@distri/features/monitoring/Prometheus"
 
 const document = Schema.Struct({ _id: Schema.String, text: Schema.String })
 class Notes extends Collection.make("notes", { document, open: true }) {}

@@ -1,7 +1,7 @@
 import { assert } from "@effect/vitest"
 import { Effect, Schema, SchemaGetter, Stream } from "effect"
 import { long } from "../../../harness/tags.ts"
-import { inBatches, sendBatch } from "../../src/client/bulkEditing.ts"
+import { inBatches, sendBatch } from "../../src/operator/bulkEditing.ts"
 import { Collection } from "../../src/index.ts"
 import { test } from "../functions/mutations.ts"
 

@@ -3,10 +3,10 @@
 import { assert } from "@effect/vitest"
 import { Clock, Effect, Option, Schema, Stream } from "effect"
 import { date } from "@distri/store/value/Compare"
-import { Migrate } from "../../src/cloud/DataServices.ts"
+import { Migrate } from "@distri/features/upgrades/DataServices"
 import { Collection, db } from "../../src/index.ts"
-import { RawDatabase } from "../../src/database/node/RawDatabase.ts"
-import { Overloaded } from "../../src/rpc/RpcError.ts"
+import { RawDatabase } from "@distri/database/node/RawDatabase"
+import { Overloaded } from "@distri/rpc/request/RpcError"
 import { doc } from "../database/releases.ts"
 import { bodyOf, type Cloud, test } from "../functions/mutations.ts"
 

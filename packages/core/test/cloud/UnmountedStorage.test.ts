@@ -8,7 +8,7 @@ import { choiceIn, refusal } from "../../../harness/staleStart.ts"
 import { DiskImage } from "../../../simulation/src/disk/DiskImage.ts"
 import * as SimDisk from "../../../simulation/src/disk/SimDisk.ts"
 import { Disk, type Storage } from "../../src/index.ts"
-import { MemoryBucket } from "../../src/storage/MemoryBucket.ts"
+import { MemoryBucket } from "@distri/database/protocol/storage/MemoryBucket"
 import { backup, lines, restore, restoredIds, save, start, test } from "./backedUp.ts"
 
 for (const kind of ["current", "stale", "stale, from before the mark"])

@@ -3,9 +3,9 @@ import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as TestClock from "effect/testing/TestClock"
-import type { UpdateInfo } from "../../src/rpc/UpdateInfo.ts"
-import { UpdateScheduler } from "../../src/cloud/UpdateScheduler.ts"
-import { Halt } from "../../src/Halt.ts"
+import type { UpdateInfo } from "@distri/rpc/wire/UpdateInfo"
+import { UpdateScheduler } from "../../src/cloud/reports/UpdateScheduler.ts"
+import { Halt } from "@distri/rpc/base/Halt"
 import { reportOf } from "./support.ts"
 
 const load = (inFlight: number) => ({ inFlight, queued: 0, eventLoopP99Ms: 1, heapRatio: 0.5 })

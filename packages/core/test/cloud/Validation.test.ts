@@ -1,9 +1,9 @@
 import { assert, it } from "@effect/vitest"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Schema from "effect/Schema"
-import { servicesIssue } from "../../src/cloud/internal/validation.ts"
-import { DatabaseServices } from "../../src/database/node/DatabaseServices.ts"
-import * as Service from "../../src/rpc/Service.ts"
+import { servicesIssue } from "../../src/cloud/options/validation.ts"
+import { DatabaseServices } from "@distri/database/node/DatabaseServices"
+import * as Service from "@distri/rpc/service/Service"
 
 const problemOf = (...names: ReadonlyArray<string>) => {
   const text = { payload: Schema.String, success: Schema.String }

@@ -10,7 +10,7 @@ import { long } from "../../../harness/tags.ts"
 import { DiskImage } from "../../../simulation/src/disk/DiskImage.ts"
 import * as SimDisk from "../../../simulation/src/disk/SimDisk.ts"
 import { CloudNode, type CloudNodeOptions, Database, Disk } from "../../src/index.ts"
-import { replaceFile } from "../../src/log/storage/internal/dataFolder.ts"
+import { replaceFile } from "@distri/log/storage/dataFolder"
 
 const dayMs = 86_400_000
 const collection = "tokens"

@@ -3,9 +3,9 @@
  * exponential service, several independent routers, reports every so often. A node of capacity 4
  * serves four at once.
  */
-import * as Placement from "../../src/nodes/pure/Placement.ts"
-import type { NodeId } from "../../src/rpc/UpdateInfo.ts"
-import type { NodeView } from "../../src/nodes/pure/NodeTable.ts"
+import * as Placement from "@distri/rpc/nodes/pure/Placement"
+import type { NodeId } from "@distri/rpc/wire/UpdateInfo"
+import type { NodeView } from "@distri/rpc/nodes/pure/NodeTable"
 import { reportOf, seeded } from "./support.ts"
 
 export interface Herd {

@@ -2,13 +2,13 @@
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Logger from "effect/Logger"
+import { Disk } from "@distri/log/storage/Disk"
 import { Base } from "../../../harness/cloud.ts"
 import { makeNetwork } from "../../../harness/network.ts"
 import { simulated } from "../../../harness/simulated.ts"
 import { DiskImage } from "../../../simulation/src/disk/DiskImage.ts"
 import * as SimDisk from "../../../simulation/src/disk/SimDisk.ts"
-import type { CloudNodeOptions } from "../../src/cloud/CloudNode.ts"
-import { Disk } from "../../src/log/storage/Disk.ts"
+import type { CloudNodeOptions } from "../../src/cloud/options/CloudNodeOptions.ts"
 
 export const test = (name: string, body: () => Effect.fn.Return<void, unknown, any>) =>
   simulated(name, () => Effect.gen(body).pipe(Effect.scoped, Effect.provide(Base)) as never)

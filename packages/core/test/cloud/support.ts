@@ -1,5 +1,5 @@
 /** Reports and random numbers for the tests of this folder. */
-import { Incarnation, NodeId, type ServiceInfo, UpdateInfo } from "../../src/rpc/UpdateInfo.ts"
+import { Incarnation, NodeId, type ServiceInfo, UpdateInfo } from "@distri/rpc/wire/UpdateInfo"
 
 /** A repeatable stream of numbers in [0, 1): mulberry32. */
 export const seeded = (seed: number) => {

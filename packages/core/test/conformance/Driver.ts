@@ -5,7 +5,7 @@
 import type { UserOperation } from "@distri/store/command/Command"
 import type { Fields, Value } from "@distri/store/value/Value"
 import * as Effect from "effect/Effect"
-import type { Client } from "../../src/client/Client.ts"
+import type { Client } from "../../src/Client.ts"
 
 /** The database refused an operation. */
 export class Refusal extends Error {

@@ -12,7 +12,7 @@ import { isDeepStrictEqual } from "node:util"
 import type { Fields, Value } from "@distri/store/value/Value"
 import * as Effect from "effect/Effect"
 import { answerHelp } from "../../../../scripts/help.ts"
-import type { Client } from "../../src/client/Client.ts"
+import type { Client } from "../../src/Client.ts"
 import { Base, startClient, startNode } from "../../../harness/cloud.ts"
 import { makeDriver, Refusal } from "./Driver.ts"
 

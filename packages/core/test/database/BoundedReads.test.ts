@@ -5,8 +5,8 @@ import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Option from "effect/Option"
 import * as TestClock from "effect/testing/TestClock"
-import { type Caller, CallFailed } from "../../src/log/RaftTransport.ts"
-import { LogBarrier } from "../../src/log/LogServices.ts"
+import { type Caller, CallFailed } from "@distri/log/protocol/RaftTransport"
+import { LogBarrier } from "@distri/log/protocol/LogServices"
 import { follower, writer } from "./nodes.ts"
 
 const second = { consistency: "bounded", maxLag: "1 second", timeout: "2 seconds" } as const

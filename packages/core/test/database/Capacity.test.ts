@@ -3,9 +3,9 @@ import { Effect } from "effect"
 import { Base, startClient } from "../../../harness/cloud.ts"
 import { leaderOf, makeNetwork } from "../../../harness/network.ts"
 import { simulated } from "../../../harness/simulated.ts"
-import { Diagnosis } from "../../src/cloud/Diagnosis.ts"
-import * as Capacity from "../../src/database/node/pure/Capacity.ts"
-import { Load } from "../../src/rpc/Load.ts"
+import { Diagnosis } from "@distri/features/monitoring/Diagnosis"
+import * as Capacity from "@distri/database/node/pure/Capacity"
+import { Load } from "@distri/rpc/base/Load"
 
 const mebibyte = 2 ** 20
 const fixed = { maxBytes: 2 ** 30, maxDocuments: 1_000_000, memory: Infinity }

@@ -5,8 +5,8 @@ import * as Schema from "effect/Schema"
 import * as SchemaGetter from "effect/SchemaGetter"
 import { Base, startClient, startNode } from "../../../harness/cloud.ts"
 import { simulated } from "../../../harness/simulated.ts"
-import { findIssues } from "../../src/cloud/internal/data/misfits.ts"
-import * as DocumentCodec from "../../src/database/collection/internal/documentCodec.ts"
+import { findIssues } from "@distri/features/admin/data/misfits"
+import * as DocumentCodec from "@distri/database/collection/schema/documentCodec"
 import { Collection } from "../../src/index.ts"
 
 const toCount = Schema.decodeTo<typeof Schema.Int, Schema.Codec<any, Array<string>>>(Schema.Int, {

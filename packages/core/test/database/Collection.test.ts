@@ -9,14 +9,14 @@ import * as Stream from "effect/Stream"
 import { CollectionNotFound } from "@distri/store/command/Refusal"
 import { LogIndex } from "@distri/store/value/LogIndex"
 import type { Fields } from "@distri/store/value/Value"
-import * as Collection from "../../src/database/collection/Collection.ts"
-import { DocumentDecodeError } from "../../src/database/collection/CollectionError.ts"
+import * as Collection from "@distri/database/collection/Collection"
+import { DocumentDecodeError } from "@distri/database/collection/schema/CollectionError"
 import {
   type ChangeEvent,
   type Documents,
   ResumeToken,
   type WatchSpec
-} from "../../src/database/protocol/Documents.ts"
+} from "@distri/database/protocol/Documents"
 import { ada, at, raw, started, stored, Users } from "./users.ts"
 import { simulated } from "../../../harness/simulated.ts"
 

@@ -3,7 +3,7 @@ import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import type { UserOperation } from "@distri/store/command/Command"
 import { InvalidCommand, InvalidDocument } from "@distri/store/command/Refusal"
-import { AddAllFailed } from "../../src/database/collection/CollectionError.ts"
+import { AddAllFailed } from "@distri/database/collection/schema/CollectionError"
 import { started } from "./users.ts"
 
 it.effect("addAll writes in batches, and a retry with the same key adds no duplicates", () =>

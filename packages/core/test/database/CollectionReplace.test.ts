@@ -3,7 +3,7 @@ import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import { LogIndex } from "@distri/store/value/LogIndex"
-import * as Collection from "../../src/database/collection/Collection.ts"
+import * as Collection from "@distri/database/collection/Collection"
 import { raw, started, stored } from "./users.ts"
 
 const Place = Schema.Struct({

@@ -6,7 +6,7 @@ import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import * as SchemaGetter from "effect/SchemaGetter"
 import * as Canonical from "@distri/store/value/Canonical"
-import * as Collection from "../../src/database/collection/Collection.ts"
+import * as Collection from "@distri/database/collection/Collection"
 import { recorded, started, stored, Users } from "./users.ts"
 
 class Place extends Schema.Class<Place>("Place")({

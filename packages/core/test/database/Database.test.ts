@@ -9,8 +9,8 @@ import * as Option from "effect/Option"
 import * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import * as TestClock from "effect/testing/TestClock"
-import type { Database } from "../../src/database/node/Database.ts"
-import type { Consistency } from "../../src/database/protocol/Documents.ts"
+import type { Database } from "@distri/database/node/Database"
+import type { Consistency } from "@distri/database/protocol/Documents"
 import { apply } from "@distri/store/apply/apply"
 import type { Command, UserOperation } from "@distri/store/command/Command"
 import * as CommandCodec from "@distri/store/command/CommandCodec"
@@ -25,10 +25,10 @@ import {
   LogTime,
   Unavailable,
   type LogEntry
-} from "../../src/log/ReplicatedLog.ts"
-import { CallFailed, type Caller } from "../../src/log/RaftTransport.ts"
-import { CurrentRequest } from "../../src/rpc/RequestContext.ts"
-import { AppendEntry } from "../../src/log/LogServices.ts"
+} from "@distri/log/protocol/ReplicatedLog"
+import { CallFailed, type Caller } from "@distri/log/protocol/RaftTransport"
+import { CurrentRequest } from "@distri/rpc/request/RequestContext"
+import { AppendEntry } from "@distri/log/protocol/LogServices"
 import { passing } from "../passing.ts"
 import { follower, overFake, writer } from "./nodes.ts"
 

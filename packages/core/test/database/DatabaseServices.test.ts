@@ -14,11 +14,11 @@ import * as RpcTest from "effect/rpc/RpcTest"
 import * as Schema from "effect/Schema"
 import * as TestClock from "effect/testing/TestClock"
 import { long } from "../../../harness/tags.ts"
-import { Load } from "../../src/rpc/Load.ts"
-import { Database } from "../../src/database/node/Database.ts"
-import type { WriteError } from "../../src/database/protocol/DatabaseError.ts"
-import { Halt } from "../../src/Halt.ts"
-import { Ambiguous, Unavailable } from "../../src/log/ReplicatedLog.ts"
+import { Load } from "@distri/rpc/base/Load"
+import { Database } from "@distri/database/node/Database"
+import type { WriteError } from "@distri/database/protocol/DatabaseError"
+import { Halt } from "@distri/rpc/base/Halt"
+import { Ambiguous, Unavailable } from "@distri/log/protocol/ReplicatedLog"
 import {
   AddDocument,
   CountDocuments,
@@ -32,13 +32,13 @@ import {
   OpenSession,
   ReadCollection,
   UpdateDocument
-} from "../../src/database/node/DatabaseServices.ts"
-import * as Endpoint from "../../src/rpc/Endpoint.ts"
-import { Overloaded } from "../../src/rpc/RpcError.ts"
-import { CurrentRequest } from "../../src/rpc/RequestContext.ts"
-import * as Service from "../../src/rpc/Service.ts"
-import { Server } from "../../src/rpc/Server.ts"
-import type { RequestHead } from "../../src/rpc/Wire.ts"
+} from "@distri/database/node/DatabaseServices"
+import * as Endpoint from "@distri/rpc/server/Endpoint"
+import { Overloaded } from "@distri/rpc/request/RpcError"
+import { CurrentRequest } from "@distri/rpc/request/RequestContext"
+import * as Service from "@distri/rpc/service/Service"
+import { Server } from "@distri/rpc/server/Server"
+import type { RequestHead } from "@distri/rpc/wire/Wire"
 import { writer } from "./nodes.ts"
 import { answerOf } from "../rpc/support.ts"
 

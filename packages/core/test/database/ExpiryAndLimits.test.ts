@@ -10,8 +10,8 @@ import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import * as TestClock from "effect/testing/TestClock"
 import { long } from "../../../harness/tags.ts"
-import { dueOperations } from "../../src/database/node/internal/expiry.ts"
-import type { ReplicatedLog } from "../../src/log/ReplicatedLog.ts"
+import { dueOperations } from "@distri/database/node/upkeep/expiry"
+import type { ReplicatedLog } from "@distri/log/protocol/ReplicatedLog"
 import { follower, writer } from "./nodes.ts"
 
 const create = { _tag: "CreateCollection", collection: "a" } as const

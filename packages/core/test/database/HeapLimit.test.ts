@@ -1,6 +1,6 @@
 /** Tests that the database stays within its share of the heap. */
 import { assert, it } from "@effect/vitest"
-import { cachedBytes } from "../../src/database/node/internal/vectorCache.ts"
+import { cachedBytes } from "@distri/database/node/replica/vectorCache"
 import type { Fields } from "@distri/store/value/Value"
 import * as Effect from "effect/Effect"
 import { writer } from "./nodes.ts"

@@ -2,7 +2,7 @@
 import { assert } from "@effect/vitest"
 import { Cause, Context, DateTime, Effect, Layer, Logger, Schema, Stream } from "effect"
 import { RpcGroup } from "effect/rpc"
-import { MissingIndexes } from "../../src/database/protocol/MissingIndexes.ts"
+import { MissingIndexes } from "@distri/database/protocol/MissingIndexes"
 import {
   Client,
   CloudNode,

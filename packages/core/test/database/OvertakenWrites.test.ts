@@ -1,9 +1,9 @@
 /** Another write comes between a typed client's reads and its commit. */
 import { assert } from "@effect/vitest"
 import { Effect, Schema, Struct } from "effect"
-import * as Transactions from "../../src/database/caller/internal/transaction/transactions.ts"
-import { Preview } from "../../src/database/protocol/WriteServices.ts"
-import { operationsOf } from "../../src/database/collection/internal/transaction/validators.ts"
+import * as Transactions from "@distri/database/caller/direct/transactions"
+import { Preview } from "@distri/database/protocol/WriteServices"
+import { operationsOf } from "@distri/database/collection/validators"
 import { Collection } from "../../src/index.ts"
 import { type Cloud, test } from "../functions/mutations.ts"
 

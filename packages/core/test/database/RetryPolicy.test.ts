@@ -16,8 +16,8 @@ import {
   LogTime,
   type ReplicatedLog,
   Unavailable
-} from "../../src/log/ReplicatedLog.ts"
-import { Overloaded } from "../../src/rpc/RpcError.ts"
+} from "@distri/log/protocol/ReplicatedLog"
+import { Overloaded } from "@distri/rpc/request/RpcError"
 import { passing } from "../passing.ts"
 import { overFake } from "./nodes.ts"
 

@@ -4,8 +4,8 @@ import { RpcGroup } from "effect/rpc"
 import { TestClock } from "effect/testing"
 import { running } from "@distri/store/advice/Tally"
 import { collectionOf, stateOf } from "../../../store/test/query/model.ts"
-import { IndexStats } from "../../src/database/protocol/IndexStats.ts"
-import * as SlowQueries from "../../src/database/node/internal/slowQueries.ts"
+import { IndexStats } from "@distri/database/protocol/IndexStats"
+import * as SlowQueries from "@distri/database/node/reads/slowQueries"
 import {
   CloudNode,
   type CloudNodeOptions,

@@ -7,8 +7,8 @@ import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import * as TestClock from "effect/testing/TestClock"
 import { long } from "../../../harness/tags.ts"
-import type { Database } from "../../src/database/node/Database.ts"
-import type { PageOptions } from "../../src/database/protocol/Documents.ts"
+import type { Database } from "@distri/database/node/Database"
+import type { PageOptions } from "@distri/database/protocol/Documents"
 import { follower, writer } from "./nodes.ts"
 
 const ids = Array.from({ length: 9 }, (_, at) => `${at}`)

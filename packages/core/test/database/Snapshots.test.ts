@@ -7,9 +7,9 @@ import * as Latch from "effect/Latch"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import * as TestClock from "effect/testing/TestClock"
-import * as Snapshots from "../../src/database/node/internal/snapshots.ts"
-import { LogIndex, ReplicatedLog, Unavailable } from "../../src/log/ReplicatedLog.ts"
-import { CurrentStart, StartProgress } from "../../src/StartProgress.ts"
+import * as Snapshots from "@distri/database/node/replica/snapshots"
+import { LogIndex, ReplicatedLog, Unavailable } from "@distri/log/protocol/ReplicatedLog"
+import { CurrentStart, StartProgress } from "@distri/rpc/base/StartProgress"
 import { single } from "./nodes.ts"
 
 const settle = Effect.repeat(Effect.yieldNow, { times: 50 })

@@ -3,8 +3,8 @@ import { assert, describe, it, vi } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import * as SchemaTransformation from "effect/SchemaTransformation"
-import * as DocumentCodec from "../../src/database/collection/internal/documentCodec.ts"
-import { findUnstableDefaults } from "../../src/database/collection/internal/upgrades/determinism.ts"
+import * as DocumentCodec from "@distri/database/collection/schema/documentCodec"
+import { findUnstableDefaults } from "@distri/database/collection/upgrades/determinism"
 import { define, doc, type Parts } from "./releases.ts"
 
 const { Array: List, Finite, Int, String: Text, Struct } = Schema

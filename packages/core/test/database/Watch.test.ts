@@ -5,7 +5,7 @@ import * as Fiber from "effect/Fiber"
 import * as Stream from "effect/Stream"
 import * as TestClock from "effect/testing/TestClock"
 import { LogIndex } from "@distri/store/value/LogIndex"
-import { ResumeToken, type ChangeEvent } from "../../src/database/protocol/Documents.ts"
+import { ResumeToken, type ChangeEvent } from "@distri/database/protocol/Documents"
 import { batch, brief, create, drop, makeNode, node, put, remove, type Node } from "./watchNode.ts"
 
 const tokens = (events: ReadonlyArray<ChangeEvent>) =>

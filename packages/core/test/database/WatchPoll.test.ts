@@ -9,9 +9,9 @@ import { always } from "@distri/store/filter/Matcher"
 import { LogIndex } from "@distri/store/value/LogIndex"
 import type { Fields } from "@distri/store/value/Value"
 import { long } from "../../../harness/tags.ts"
-import * as Changes from "../../src/database/node/internal/changes.ts"
-import type { WatchedChange, WatchPoll, WatchReply } from "../../src/database/protocol/WatchPoll.ts"
-import { CurrentRequest } from "../../src/rpc/RequestContext.ts"
+import * as Changes from "@distri/database/node/replica/changes"
+import type { WatchedChange, WatchPoll, WatchReply } from "@distri/database/protocol/WatchPoll"
+import { CurrentRequest } from "@distri/rpc/request/RequestContext"
 import {
   batch,
   brief,

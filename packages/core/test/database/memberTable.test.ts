@@ -1,12 +1,12 @@
 import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
-import type { FullClient } from "../../src/client/Client.ts"
-import { anyone } from "../../src/database/caller/internal/gated.ts"
-import { derive, type Table } from "../../src/database/caller/internal/memberTable.ts"
-import { Database } from "../../src/database/node/Database.ts"
-import { type Decisions, publicDatabase } from "../../src/database/node/internal/gatedDatabase.ts"
-import { RawDatabase, rawOf, UncopiedDatabase } from "../../src/database/node/RawDatabase.ts"
-import type { Documents } from "../../src/database/protocol/Documents.ts"
+import { anyone } from "@distri/database/caller/gated"
+import { derive, type Table } from "@distri/database/caller/memberTable"
+import { Database } from "@distri/database/node/Database"
+import { type Decisions, publicDatabase } from "@distri/database/node/gatedDatabase"
+import { RawDatabase, rawOf, UncopiedDatabase } from "@distri/database/node/RawDatabase"
+import type { Documents } from "@distri/database/protocol/Documents"
+import type { FullClient } from "../../src/client/protocol/ClientMembers.ts"
 
 type Service = Database["Service"]
 type Grown<S> = S & { readonly dump?: () => string }

@@ -1,7 +1,7 @@
 /** Defines a collection by the history of its schema. */
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
-import * as Collection from "../../src/database/collection/Collection.ts"
+import * as Collection from "@distri/database/collection/Collection"
 
 const { String: Text, Struct } = Schema
 

@@ -5,8 +5,8 @@ import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import type { UserOperation } from "@distri/store/command/Command"
 import type { Fields } from "@distri/store/value/Value"
-import * as Collection from "../../src/database/collection/Collection.ts"
-import type { Documents } from "../../src/database/protocol/Documents.ts"
+import * as Collection from "@distri/database/collection/Collection"
+import type { Documents } from "@distri/database/protocol/Documents"
 import { writer } from "./nodes.ts"
 
 const Address = Schema.Struct({ city: Schema.String, zip: Schema.optionalKey(Schema.String) })

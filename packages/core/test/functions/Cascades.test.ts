@@ -5,15 +5,15 @@ import type { State } from "@distri/store/state/State"
 import { LogIndex } from "@distri/store/value/LogIndex"
 import { long, onPostgres } from "../../../harness/tags.ts"
 import { address, Services, startClient } from "../../../harness/cloud.ts"
-import { RawDatabase } from "../../src/database/node/RawDatabase.ts"
-import * as Host from "../../src/functions/Host.ts"
-import * as Gate from "../../src/functions/references/gate.ts"
-import { Notices } from "../../src/functions/references/notices.ts"
+import { RawDatabase } from "@distri/database/node/RawDatabase"
+import * as Host from "@distri/functions/Host"
+import * as Gate from "@distri/functions/references/gate"
+import { Notices } from "@distri/functions/references/notices"
 import { bulkLoad, CloudNode, Collection, db } from "../../src/index.ts"
-import type { CollectionClient } from "../../src/database/collection/CollectionClient.ts"
-import { AddDocument, OpenSession } from "../../src/database/protocol/DocumentServices.ts"
-import type { Documents } from "../../src/database/protocol/Documents.ts"
-import { ReplicatedLog } from "../../src/log/ReplicatedLog.ts"
+import type { CollectionClient } from "@distri/database/collection/CollectionClient"
+import { AddDocument, OpenSession } from "@distri/database/protocol/DocumentServices"
+import type { Documents } from "@distri/database/protocol/Documents"
+import { ReplicatedLog } from "@distri/log/protocol/ReplicatedLog"
 import { bodyOf, type Cloud, look, once, Run, tagOf } from "./mutations.ts"
 import {
   collections,
@@ -306,7 +306,7 @@ for (const idempotencyKey of [undefined, "key", "session"])
       )
       const { found, id, matched, version } = yield* write
       assert.deepEqual([id, matched, found![0]!.document], ["ta", 1, { ...ticket, views: 1 }])
-      if (key) assert.deepInclude(yield* write, { id, version })
+      if (key) assert.deepInclude(yield* write, { id: "ta", version })
       assert.equal(yield* storedIds(cloud, "comments"), "cb,late")
     }
   )

@@ -1,8 +1,8 @@
 /** What ends a serial run, and what happens to a mutation that keeps losing. */
 import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
-import { fit } from "../../src/functions/mutations/pure/Contention.ts"
-import type { DeadlineExceeded } from "../../src/rpc/RpcError.ts"
+import { fit } from "@distri/functions/mutations/pure/Contention"
+import type { DeadlineExceeded } from "@distri/rpc/request/RpcError"
 import { compute } from "../../../harness/simulated.ts"
 import { long } from "../../../harness/tags.ts"
 import { type Body, bodyOf, type Cloud, items, many, RunToo, test } from "./mutations.ts"

@@ -1,7 +1,7 @@
 /** What a node with users refuses. `distri/test/gate` has every door at every place. */
 import { assert } from "@effect/vitest"
 import { Effect, Layer, Option, Schema } from "effect"
-import { builtInServices } from "../../src/cloud/internal/builtInServices.ts"
+import { builtInServices } from "../../src/cloud/builtInServices.ts"
 import { asSystem, Client, Collection, db, StatsService } from "../../src/index.ts"
 import {
   Guarded,

@@ -19,8 +19,8 @@ import { shiftedClock } from "../../../harness/shiftedClock.ts"
 import { long, onPostgres } from "../../../harness/tags.ts"
 import { DiskImage } from "../../../simulation/src/disk/DiskImage.ts"
 import * as SimDisk from "../../../simulation/src/disk/SimDisk.ts"
-import { FileRecords, Holds, KeepFreeMs } from "../../src/database/node/internal/fileRecords.ts"
-import { mentionedIds } from "../../src/database/node/internal/mentionedIds.ts"
+import { FileRecords, Holds, KeepFreeMs } from "@distri/database/node/files/fileRecords"
+import { mentionedIds } from "@distri/database/node/files/mentionedIds"
 import {
   asSystem,
   Backup,
@@ -32,8 +32,8 @@ import {
   StoredFile,
   Upload
 } from "../../src/index.ts"
-import { rawOf } from "../../src/database/node/RawDatabase.ts"
-import { StandIn } from "../../src/storage/Storage.ts"
+import { rawOf } from "@distri/database/node/RawDatabase"
+import { StandIn } from "@distri/database/protocol/storage/Storage"
 import { IsSweptOnDemand, keepMs, start, test } from "./filesCloud.ts"
 
 const { RUNS = 2000, SEED = 1 } = process.env

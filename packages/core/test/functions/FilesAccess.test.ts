@@ -5,8 +5,8 @@ import { RpcGroup } from "effect/rpc"
 import { fileOf } from "../../../harness/albums.ts"
 import { clientAs, cloudKey, keyOf } from "../../../harness/callers.ts"
 import { address } from "../../../harness/cloud.ts"
-import * as NodePart from "../../src/cloud/NodePart.ts"
-import { ReadFile } from "../../src/functions/files/ReadFile.ts"
+import * as NodePart from "@distri/features/node/NodePart"
+import { ReadFile } from "@distri/functions/files/ReadFile"
 import {
   asSystem,
   Client,
@@ -20,9 +20,9 @@ import {
   StoredFile,
   Upload
 } from "../../src/index.ts"
-import { inBackground } from "../../src/rpc/Actor.ts"
-import { MemoryBucket } from "../../src/storage/MemoryBucket.ts"
-import { StandIn } from "../../src/storage/Storage.ts"
+import { inBackground } from "@distri/rpc/request/Actor"
+import { MemoryBucket } from "@distri/database/protocol/storage/MemoryBucket"
+import { StandIn } from "@distri/database/protocol/storage/Storage"
 import { ada, Me, startNode, tagOf, test } from "./users.ts"
 
 const { String: Text, Struct } = Schema

@@ -3,7 +3,7 @@ import { assert } from "@effect/vitest"
 import { Effect, Schema } from "effect"
 import { onPostgres } from "../../../harness/tags.ts"
 import { Collection, Database, db } from "../../src/index.ts"
-import { redirect } from "../../src/rpc/RequestContext.ts"
+import { redirect } from "@distri/rpc/request/RequestContext"
 import { bodyOf, type Cloud, Items, items, Run, tagOf, test } from "./mutations.ts"
 
 const text = "x".repeat(1000)

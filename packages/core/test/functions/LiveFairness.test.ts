@@ -4,7 +4,7 @@ import * as Effect from "effect/Effect"
 import * as Random from "effect/Random"
 import * as RpcClient from "effect/rpc/RpcClient"
 import { long } from "../../../harness/tags.ts"
-import * as LiveGroups from "../../src/client/LiveGroups.ts"
+import * as LiveGroups from "../../src/client/live/LiveGroups.ts"
 import type { Query } from "../../src/index.ts"
 import {
   Behind,

@@ -6,7 +6,7 @@ import * as Latch from "effect/Latch"
 import * as RpcClient from "effect/rpc/RpcClient"
 import * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
-import { LiveService } from "../../src/functions/protocol/LiveService.ts"
+import { LiveService } from "@distri/functions/protocol/LiveService"
 import { Behind, connect, follow, Odd, scrape, settle, test, Top } from "./liveCloud.ts"
 
 test("[FN7] a bad query or payload fails alone, and the log has the remedy", function* ({

@@ -1,7 +1,7 @@
 import { assert } from "@effect/vitest"
 import { Effect, Fiber, Stream } from "effect"
 import { RpcClient } from "effect/rpc"
-import { LiveService } from "../../src/functions/protocol/LiveService.ts"
+import { LiveService } from "@distri/functions/protocol/LiveService"
 import { type Cloud, follow, Odd, scrape, settle, test } from "./liveCloud.ts"
 
 /** The texts that a caller gets for `Odd("large")`, whose length is the count of the item `size`. */

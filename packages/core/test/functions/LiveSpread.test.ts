@@ -1,10 +1,10 @@
 /** The subscriptions of a gateway's pages: their shares of a node, and how they spread over the nodes. */
 import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
-import * as LiveGroups from "../../src/client/LiveGroups.ts"
-import { spreader } from "../../src/client/LiveSpreading.ts"
+import * as LiveGroups from "../../src/client/live/LiveGroups.ts"
+import { spreader } from "../../src/client/live/LiveSpreading.ts"
 import * as LiveSpread from "../../src/client/pure/LiveSpread.ts"
-import * as Party from "../../src/rpc/Party.ts"
+import * as Party from "@distri/rpc/request/Party"
 import { leaderOf } from "../../../harness/network.ts"
 import { long } from "../../../harness/tags.ts"
 import { as, type Cloud, connect, follow, Role, scrape, settle, test } from "./liveCloud.ts"

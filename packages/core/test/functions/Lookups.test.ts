@@ -1,7 +1,7 @@
 /** The lookup of a user, which ends sessions. */
 import { assert } from "@effect/vitest"
 import { DateTime, Effect, Fiber, Layer, Option, Stream } from "effect"
-import { sessionEnded } from "../../src/rpc/denial.ts"
+import { sessionEnded } from "@distri/rpc/request/denial"
 import { address, startClient } from "../../../harness/cloud.ts"
 import { onPostgres } from "../../../harness/tags.ts"
 import { settle } from "./liveCloud.ts"

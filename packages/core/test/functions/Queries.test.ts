@@ -2,7 +2,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Clock, Context, Effect, Fiber, Layer, Logger, Random, Schema, Stream } from "effect"
 import { RpcClient, RpcGroup, RpcMiddleware } from "effect/rpc"
-import { shareBarrier } from "../../src/database/node/internal/sharedBarrier.ts"
+import { shareBarrier } from "@distri/database/node/replica/sharedBarrier"
 import {
   CloudNode,
   Collection,

@@ -1,8 +1,8 @@
 import { assert, it } from "@effect/vitest"
 import { Effect, Option, Schedule, Schema, Stream } from "effect"
 import { long, onPostgres } from "../../../harness/tags.ts"
-import { DbRead } from "../../src/functions/DbRead.ts"
-import { References } from "../../src/database/node/internal/references.ts"
+import { DbRead } from "@distri/functions/DbRead"
+import { References } from "@distri/database/node/references/references"
 import { Collection, db } from "../../src/index.ts"
 import { bodyOf, type Cloud, look, Look } from "./mutations.ts"
 import {

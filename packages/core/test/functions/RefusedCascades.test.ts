@@ -2,7 +2,7 @@
 import { assert } from "@effect/vitest"
 import { Effect, Schema } from "effect"
 import { long, onPostgres } from "../../../harness/tags.ts"
-import { WalkLimits } from "../../src/functions/transaction/walk.ts"
+import { WalkLimits } from "@distri/functions/transaction/walk"
 import { Collection, db } from "../../src/index.ts"
 import { type Cloud, once, test as testWith } from "./mutations.ts"
 import { later, Orgs, orgs, run, Staff, staff, type Step, storedIds } from "./referring.ts"

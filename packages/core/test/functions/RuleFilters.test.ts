@@ -1,7 +1,7 @@
 /** The filter of a rule is checked against the schema of its collection. */
 import { assert, it } from "@effect/vitest"
 import { DateTime, Schema } from "effect"
-import { restrictionOf } from "../../src/functions/access/restriction.ts"
+import { restrictionOf } from "@distri/functions/access/restriction"
 import { Collection } from "../../src/index.ts"
 
 const {

@@ -3,7 +3,7 @@
 import { assert } from "@effect/vitest"
 import { Effect, Layer, Option, Schema } from "effect"
 import { onPostgres } from "../../../harness/tags.ts"
-import { CascadedMax } from "../../src/functions/references/cascade.ts"
+import { CascadedMax } from "@distri/functions/references/cascade"
 import { Collection, db, History } from "../../src/index.ts"
 import { test } from "./mutations.ts"
 import { run, untilSwept } from "./referring.ts"

@@ -7,7 +7,7 @@ import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import { Client, CurrentRequest, Query, Service, User } from "../../src/index.ts"
-import type { Claims } from "../../src/rpc/Claims.ts"
+import type { Claims } from "@distri/rpc/request/Claims"
 import { clientAs, cloudKey, connect, keyOf, local, nothing } from "../../../harness/callers.ts"
 import { ada, json, Me, myId, parse, startNode, tagOf, test } from "./users.ts"
 

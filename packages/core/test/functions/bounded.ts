@@ -1,7 +1,7 @@
 /** A bounded collection, and what its tests do to it. */
 import { Effect, Layer, Schedule, Schema } from "effect"
-import { ApplyBound } from "../../src/cloud/BoundServices.ts"
-import { Extension } from "../../src/cloud/Extension.ts"
+import { ApplyBound } from "@distri/features/bounds/BoundServices"
+import { Extension } from "@distri/features/node/Extension"
 import { Collection } from "../../src/index.ts"
 import { type Cloud } from "./mutations.ts"
 

@@ -7,10 +7,10 @@ import { Base, startClient } from "../../../harness/cloud.ts"
 import { leaderOf, makeNetwork, type Running } from "../../../harness/network.ts"
 import { DiskImage } from "../../../simulation/src/disk/DiskImage.ts"
 import * as SimDisk from "../../../simulation/src/disk/SimDisk.ts"
-import { ApplyBound } from "../../src/cloud/BoundServices.ts"
+import { ApplyBound } from "@distri/features/bounds/BoundServices"
 import { Backup, Collection, TakeBackup } from "../../src/index.ts"
-import { Disk } from "../../src/log/storage/Disk.ts"
-import { replaceFile } from "../../src/log/storage/internal/dataFolder.ts"
+import { Disk } from "@distri/log/storage/Disk"
+import { replaceFile } from "@distri/log/storage/dataFolder"
 import { seeded } from "../cloud/support.ts"
 
 const document = Schema.Struct({ _id: Schema.String, group: Schema.Int, at: Schema.Int })

@@ -13,7 +13,7 @@ import * as RpcMiddleware from "effect/rpc/RpcMiddleware"
 import * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
-import { LiveLimits } from "../../src/functions/live/liveLimits.ts"
+import { LiveLimits } from "@distri/functions/live/liveLimits"
 import {
   Client,
   Collection,

@@ -1,8 +1,8 @@
 /** Collections with references of each kind, and a cloud that has them. */
 import { Effect, Schedule, Schema } from "effect"
-import { ListCascades } from "../../src/cloud/DataServices.ts"
-import { DbWrite } from "../../src/functions/DbWrite.ts"
-import { CascadedMax } from "../../src/functions/references/cascade.ts"
+import { ListCascades } from "@distri/features/upgrades/DataServices"
+import { DbWrite } from "@distri/functions/DbWrite"
+import { CascadedMax } from "@distri/functions/references/cascade"
 import { Collection, db } from "../../src/index.ts"
 import { bodyOf, type Cloud, test as testWith } from "./mutations.ts"
 

@@ -1,9 +1,9 @@
 import { assert, describe, it } from "@effect/vitest"
 import * as Schema from "effect/Schema"
 import { long } from "../../../harness/tags.ts"
-import type { NodeView } from "../../src/nodes/pure/NodeTable.ts"
-import * as Placement from "../../src/nodes/pure/Placement.ts"
-import type { NodeId, UpdateInfo } from "../../src/rpc/UpdateInfo.ts"
+import type { NodeView } from "@distri/rpc/nodes/pure/NodeTable"
+import * as Placement from "@distri/rpc/nodes/pure/Placement"
+import type { NodeId, UpdateInfo } from "@distri/rpc/wire/UpdateInfo"
 import { nodeId, reportOf, seeded, service } from "../cloud/support.ts"
 
 const viewOf = (

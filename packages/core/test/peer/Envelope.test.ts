@@ -11,7 +11,7 @@ import { inspect } from "node:util"
 import { crc32 as platformCrc32 } from "node:zlib"
 import { long } from "../../../harness/tags.ts"
 import * as Envelope from "../../src/peer/Envelope.ts"
-import { crc32 } from "../../src/crc32.ts"
+import { crc32 } from "@distri/rpc/base/crc32"
 import * as EnvelopeHeader from "../../src/peer/pure/EnvelopeHeader.ts"
 
 const Crypto = Aead.layerWebCrypto.pipe(Layer.provideMerge(SecureRandom.layerWebCrypto))

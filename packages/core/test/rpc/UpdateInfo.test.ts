@@ -3,7 +3,7 @@ import * as Effect from "effect/Effect"
 import * as Equal from "effect/Equal"
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
-import { type CollectionInfo, reportMaxBytes, UpdateInfo } from "../../src/rpc/UpdateInfo.ts"
+import { type CollectionInfo, reportMaxBytes, UpdateInfo } from "@distri/rpc/wire/UpdateInfo"
 import { reportOf, service } from "../cloud/support.ts"
 
 const codec = Schema.fromJsonString(Schema.toCodecJson(UpdateInfo))

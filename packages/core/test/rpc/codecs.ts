@@ -5,7 +5,7 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Schema from "effect/Schema"
 import * as fc from "fast-check"
-import * as CompactCodec from "../../src/rpc/codec/CompactCodec.ts"
+import * as CompactCodec from "@distri/rpc/codec/binary/CompactCodec"
 
 const seed = Number(process.env["SEED"] ?? 1)
 const numRuns = Number(process.env["RUNS"] ?? 100)

@@ -1,8 +1,8 @@
 import * as Effect from "effect/Effect"
-import type { Target } from "../../src/rpc/Wire.ts"
-import { PeerIdentity } from "../../src/rpc/Access.ts"
-import type { Response, Endpoint } from "../../src/rpc/Endpoint.ts"
-import { CurrentRequest } from "../../src/rpc/RequestContext.ts"
+import type { Target } from "@distri/rpc/wire/Wire"
+import { PeerIdentity } from "@distri/rpc/request/Access"
+import type { Response, Endpoint } from "@distri/rpc/server/Endpoint"
+import { CurrentRequest } from "@distri/rpc/request/RequestContext"
 
 /** Runs the endpoint for the fiber's current request, and returns the answer. */
 export const answerOf = Effect.fnUntraced(function* (

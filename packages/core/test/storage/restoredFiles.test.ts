@@ -4,13 +4,13 @@ import { Albums, Api, fileOf, handlers, Me, Send } from "../../../harness/albums
 import { address, Base, startClient } from "../../../harness/cloud.ts"
 import { simulated } from "../../../harness/simulated.ts"
 import { long } from "../../../harness/tags.ts"
-import { Holds, KeepFreeMs } from "../../src/database/node/internal/fileRecords.ts"
-import { replay } from "../../src/database/node/Replay.ts"
+import { Holds, KeepFreeMs } from "@distri/database/node/files/fileRecords"
+import { replay } from "@distri/features/backup/Replay"
 import { asSystem, Backup, CloudNode, Database, Files } from "../../src/index.ts"
-import * as Archive from "../../src/storage/Archive.ts"
-import { MemoryBucket } from "../../src/storage/MemoryBucket.ts"
-import { find } from "../../src/storage/pure/RestorePoints.ts"
-import { StandIn } from "../../src/storage/Storage.ts"
+import * as Archive from "@distri/features/backup/Archive"
+import { MemoryBucket } from "@distri/database/protocol/storage/MemoryBucket"
+import { find } from "@distri/features/backup/pure/RestorePoints"
+import { StandIn } from "@distri/database/protocol/storage/Storage"
 
 const keepMs = 4000
 

@@ -10,7 +10,7 @@ import { Base, NodeServices, startClient } from "../../../harness/cloud.ts"
 import { makeNetwork } from "../../../harness/network.ts"
 import { simulated } from "../../../harness/simulated.ts"
 import { Service, User } from "../../src/index.ts"
-import * as ThreadPool from "../../src/threads/ThreadPool.ts"
+import * as ThreadPool from "@distri/rpc/threads/ThreadPool"
 
 /** Each encoding drops a folder. */
 const Path = Schema.String.pipe(

@@ -6,8 +6,8 @@ import * as Schema from "effect/Schema"
 import { address, Base, NodeServices, startClient } from "../../../harness/cloud.ts"
 import { makeNetwork } from "../../../harness/network.ts"
 import { Batch, Client, type CloudNodeOptions, CurrentRequest, Service } from "../../src/index.ts"
-import * as ThreadPool from "../../src/threads/ThreadPool.ts"
-import { MemoryNetwork } from "../../src/transport/MemoryTransport.ts"
+import * as ThreadPool from "@distri/rpc/threads/ThreadPool"
+import { MemoryNetwork } from "@distri/rpc/transport/MemoryTransport"
 
 export class Negative extends Schema.TaggedError<Negative>()("Negative", {}) {}
 

@@ -1,5 +1,5 @@
 /** The state of the continuous backup (CB20). */
-import type { Status } from "../internal/api.ts"
+import type { Status } from "../protocol/api.ts"
 import { h } from "./dom.ts"
 import { dateTime, elapsed } from "./format.ts"
 import { cell, muted, section, table } from "./widgets.ts"

@@ -1,5 +1,5 @@
 /** The page Data: the collections at the left, and at the right a table or one document. */
-import type { Status } from "../internal/api.ts"
+import type { Status } from "../protocol/api.ts"
 import { followShapes, keptByKey, type Shapes } from "./dataSource.ts"
 import { Table } from "./dataTable.ts"
 import { DocumentEditor } from "./document.ts"

@@ -1,6 +1,6 @@
 /** A collection as a table, with its filter, order and pages. It follows the database. */
 import type { Explained } from "@distri/store/query/Query"
-import type { Status } from "../internal/api.ts"
+import type { Status } from "../protocol/api.ts"
 import { filterForms } from "./dataFilter.ts"
 import { type Document, Following, type Shapes } from "./dataSource.ts"
 import { documentHref, idLink, preview } from "./dataValues.ts"

@@ -1,5 +1,5 @@
 /** Shows the value of a field: a date in local time, a reference as a link, a file as a download. */
-import type { ReferenceInfo } from "@distri/core/cloud/DataServices"
+import type { ReferenceInfo } from "@distri/features/upgrades/DataServices"
 import { h, type View } from "./dom.ts"
 import { bytes, counted } from "./format.ts"
 import { isoOf, localTime } from "./formControls.ts"

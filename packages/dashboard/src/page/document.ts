@@ -1,6 +1,6 @@
 /** One document as a form, which a node checks against the schema. It follows the database until the user types. */
-import type { FieldIssue } from "@distri/core/cloud/EditServices"
-import type { Status } from "../internal/api.ts"
+import type { FieldIssue } from "@distri/features/admin/EditServices"
+import type { Status } from "../protocol/api.ts"
 import { type Document, Following, type Shapes } from "./dataSource.ts"
 import { download, filesIn, filterHref, targetHref, valuesAt } from "./dataValues.ts"
 import { changesBetween, describeChanges, type Fields, merge } from "./documentChanges.ts"

@@ -1,5 +1,5 @@
 /** The history of one document, below its form. */
-import type { Entry } from "@distri/core/client/triggers"
+import type { Entry } from "@distri/core/operator/triggers"
 import { h, type View } from "./dom.ts"
 import { button, muted } from "./widgets.ts"
 

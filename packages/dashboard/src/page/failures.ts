@@ -1,5 +1,5 @@
 /** The page Failures: what has lately gone wrong on the nodes, live, with a search and filters in its address. */
-import type { Failure } from "../internal/routes/failures.ts"
+import type { Failure } from "../protocol/api.ts"
 import { h, type View } from "./dom.ts"
 import { type Feed, followFailures, shownMax } from "./failuresFeed.ts"
 import { dateTime, number } from "./format.ts"

@@ -1,5 +1,5 @@
 /** Polls for the failures that match some filters. After the first response, only what is new travels. */
-import type { Failure, GatheredFailures } from "../internal/routes/failures.ts"
+import type { Failure, GatheredFailures } from "../protocol/api.ts"
 import { redraw } from "./dom.ts"
 import { requestJson, sleep } from "./http.ts"
 

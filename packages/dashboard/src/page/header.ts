@@ -1,5 +1,5 @@
 /** The verdict (the cloud's overall health) above each page and in its tab, the toolbar, and the key figures. */
-import type { Status, Verdict } from "../internal/api.ts"
+import type { Status, Verdict } from "../protocol/api.ts"
 import { h, type View } from "./dom.ts"
 import { duration, number, percent, time } from "./format.ts"
 import { frozen } from "./freeze.ts"

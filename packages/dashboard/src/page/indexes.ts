@@ -1,5 +1,5 @@
 /** The band about indexes: their builds, and the slow queries, each with the index that it lacks. */
-import type { SlowQueryRow, Status } from "../internal/api.ts"
+import type { SlowQueryRow, Status } from "../protocol/api.ts"
 import { h } from "./dom.ts"
 import { counted, duration, list, number } from "./format.ts"
 import { button, cell, muted, section, table } from "./widgets.ts"

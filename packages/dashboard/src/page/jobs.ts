@@ -1,6 +1,6 @@
 /** The jobs of a queue, by state. An opened one shows its payload and cause, and can be steered. */
-import type { Job, JobState, WorkSummary } from "@distri/core/cloud/workflows/Work"
-import type { Json } from "../internal/api.ts"
+import type { Job, JobState, WorkSummary } from "@distri/features/admin/Work"
+import type { Json } from "../protocol/api.ts"
 import { h } from "./dom.ts"
 import { dateTime, number, waitReason } from "./format.ts"
 import { SchedulesPanel } from "./schedules.ts"

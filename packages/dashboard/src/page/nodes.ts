@@ -1,5 +1,5 @@
 /** The table of nodes. A click on a heading sorts the rows once, so they do not move as values change. */
-import type { Metric, NodeRow, Status } from "../internal/api.ts"
+import type { Metric, NodeRow, Status } from "../protocol/api.ts"
 import { h } from "./dom.ts"
 import { duration, millis, number, percent } from "./format.ts"
 import { historyLength, max, sum } from "./series.ts"

@@ -1,5 +1,5 @@
 /** Asks the server for the cloud's status, for as long as the tab is visible and logged in. */
-import type { Status, Verdict } from "../internal/api.ts"
+import type { Status, Verdict } from "../protocol/api.ts"
 import { redraw } from "./dom.ts"
 import { time } from "./format.ts"
 import { requestJson, sleep, Unauthorized } from "./http.ts"

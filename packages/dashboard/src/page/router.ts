@@ -1,5 +1,5 @@
 /** The address of what the dashboard shows. It is in the fragment, so that one file serves all pages, under any prefix. */
-import type { Status } from "../internal/api.ts"
+import type { Status } from "../protocol/api.ts"
 import type { View } from "./dom.ts"
 
 /** `#/data/tickets?sort=number` has the page `data`, and the path `["tickets"]`. */

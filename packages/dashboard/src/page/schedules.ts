@@ -1,6 +1,6 @@
 /** The schedules of a queue. An opened one shows its payload, and can be paused, resumed or deleted. */
-import type { JobSchedule } from "@distri/core/cloud/workflows/Work"
-import type { Json } from "../internal/api.ts"
+import type { JobSchedule } from "@distri/features/admin/Work"
+import type { Json } from "../protocol/api.ts"
 import { h } from "./dom.ts"
 import { dateTime, number } from "./format.ts"
 import { accordion, type Panel, table } from "./widgets.ts"

@@ -1,5 +1,5 @@
 /** Helpers for the samples of a metric. */
-import type { Series } from "../internal/api.ts"
+import type { Series } from "../protocol/api.ts"
 
 /** The number of samples that a series keeps, one per poll. */
 export const historyLength = 100

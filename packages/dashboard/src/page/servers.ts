@@ -1,5 +1,5 @@
 /** The server of the engine, and its standbys. */
-import type { Status } from "../internal/api.ts"
+import type { Status } from "../protocol/api.ts"
 import { h } from "./dom.ts"
 import { bytes } from "./format.ts"
 import { cell, muted, section, table } from "./widgets.ts"

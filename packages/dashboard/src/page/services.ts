@@ -1,5 +1,5 @@
 /** The page "Services": their rates and times, and at `#/services/NAME` one of them with a form that calls it. */
-import type { ServiceRow, Status, Usage } from "../internal/api.ts"
+import type { ServiceRow, Status, Usage } from "../protocol/api.ts"
 import { CallForm } from "./call.ts"
 import { followShapes, type Shapes } from "./dataSource.ts"
 import { h, redraw, type View } from "./dom.ts"

@@ -1,6 +1,6 @@
 /** The fault injection panel of `distri dev`, and the list of events. */
-import type { Status } from "../internal/api.ts"
-import type { Action, SupervisorStatus } from "../Supervisor.ts"
+import type { Status } from "../protocol/api.ts"
+import type { Action, SupervisorStatus } from "../protocol/Supervisor.ts"
 import { h } from "./dom.ts"
 import { time } from "./format.ts"
 import { requestJson } from "./http.ts"

@@ -1,5 +1,5 @@
 /** The thread pools of the nodes (TH13). */
-import type { Status, ThreadPoolRow } from "../internal/api.ts"
+import type { Status, ThreadPoolRow } from "../protocol/api.ts"
 import { h } from "./dom.ts"
 import { number } from "./format.ts"
 import { cell, section, table } from "./widgets.ts"

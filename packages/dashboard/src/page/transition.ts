@@ -1,5 +1,5 @@
 /** The verdict while `distri dev` starts its nodes (DA65). The page needs it too, because its server restarts. */
-import type { Verdict } from "../internal/api.ts"
+import type { Verdict } from "../protocol/api.ts"
 
 export const transitionVerdict = (transition: string): Verdict => ({
   level: "warning",

@@ -1,5 +1,5 @@
 /** The migrations and cascades that are due or under way. */
-import type { Upkeep } from "../internal/api.ts"
+import type { Upkeep } from "../protocol/api.ts"
 import { h, type View } from "./dom.ts"
 import { duration, list, number } from "./format.ts"
 import { isForbidden, type Reading } from "./reading.ts"

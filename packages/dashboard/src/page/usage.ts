@@ -1,5 +1,5 @@
 /** The users and addresses that take the most of the nodes' time. */
-import type { Status, Usage } from "../internal/api.ts"
+import type { Status, Usage } from "../protocol/api.ts"
 import { h } from "./dom.ts"
 import { list, number } from "./format.ts"
 import type { Reading } from "./reading.ts"

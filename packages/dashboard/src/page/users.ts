@@ -1,5 +1,5 @@
 /** The page Users: the list of accounts with its search, and in development the mails. `#/users/ID` is one account. */
-import type { UserSummary } from "../internal/routes/users.ts"
+import type { UserSummary } from "../protocol/api.ts"
 import { h, type View } from "./dom.ts"
 import { dateTime } from "./format.ts"
 import { href, navigate, type OpenPage } from "./router.ts"

@@ -1,5 +1,5 @@
 /** One account: who it is, where it belongs, how it is logged in, and what an operator can do about it. */
-import type { UserDetails, UserSummary } from "../internal/routes/users.ts"
+import type { UserDetails, UserSummary } from "../protocol/api.ts"
 import { h, type View } from "./dom.ts"
 import { counted, dateTime } from "./format.ts"
 import { requestJson } from "./http.ts"

@@ -1,5 +1,5 @@
 /** The mails that were sent, which only `distri dev` keeps (DA41). */
-import type { SentMail } from "../internal/routes/users.ts"
+import type { SentMail } from "../protocol/api.ts"
 import { h, type View } from "./dom.ts"
 import { dateTime } from "./format.ts"
 import { makeLoader } from "./usersLoader.ts"

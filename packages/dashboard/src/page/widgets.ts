@@ -1,5 +1,5 @@
 /** The small parts that all sections of the page use. */
-import type { Level, Series } from "../internal/api.ts"
+import type { Level, Series } from "../protocol/api.ts"
 import { h, redraw, type View } from "./dom.ts"
 import { historyLength, max as maxOfKnown } from "./series.ts"
 

@@ -1,7 +1,7 @@
 /** What the parts of the page "Work" share: its requests, actions, lists and cells. */
-import type { JobState, RunState } from "@distri/core/cloud/workflows/Work"
-import type { Json, Level } from "../internal/api.ts"
-import type { ReadingService, SteeringService } from "../internal/routes/work.ts"
+import type { JobState, RunState } from "@distri/features/admin/Work"
+import type { Json, Level } from "../protocol/api.ts"
+import type { ReadingService, SteeringService } from "../protocol/workServices.ts"
 import { h, redraw, type View } from "./dom.ts"
 import { number, time } from "./format.ts"
 import { requestJson } from "./http.ts"

@@ -1,8 +1,8 @@
 /** Every way to a document. A door tries to read or change one, and has reached it if its result or the database shows that. */
 import { Client, Collection, Database, db, Query, User } from "@distri/core"
 import { ClusterDistri } from "@distri/cluster"
-import { TakeBackup } from "@distri/core/cloud/BackupService"
-import { Execute, GetDocument } from "@distri/core/database/protocol/DocumentServices"
+import { TakeBackup } from "@distri/features/backup/BackupService"
+import { Execute, GetDocument } from "@distri/database/protocol/DocumentServices"
 import { Effect, Schema, Stream } from "effect"
 
 export class Me extends User.make("Me", Schema.Struct({ id: Schema.String })) {}

@@ -1,5 +1,5 @@
 /** The clients that load the cloud, one of each release, each in a process of its own. */
-import type { Address } from "@distri/core/transport/Address"
+import type { Address } from "@distri/rpc/transport/Address"
 import * as Effect from "effect/Effect"
 import * as Queue from "effect/Queue"
 import * as path from "node:path"

@@ -1,7 +1,7 @@
 /** Generates binary request bodies, also those that a sender's checks would stop. */
-import { codecsByMode, type BodyEncoding } from "@distri/core/rpc/codec/bodies"
-import { Writer } from "@distri/core/rpc/codec/compactBytes"
-import type * as Service from "@distri/core/rpc/Service"
+import { codecsByMode, type BodyEncoding } from "@distri/rpc/wire/bodies"
+import { Writer } from "@distri/rpc/codec/binary/compactBytes"
+import type * as Service from "@distri/rpc/service/Service"
 import { Effect, Result, Schema } from "effect"
 import { mutate, sizeUpTo, utf8 } from "../../../harness/badInput.ts"
 import type { Random } from "../../../simulation/src/random/Random.ts"

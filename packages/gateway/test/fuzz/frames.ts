@@ -1,11 +1,11 @@
 /** Speaks the protocol without a `Client`, over TCP or the WebSocket, so that it can send what none would. */
-import * as Handshake from "@distri/core/rpc/Handshake"
-import * as Wire from "@distri/core/rpc/Wire"
+import * as Handshake from "@distri/rpc/wire/Handshake"
+import * as Wire from "@distri/rpc/wire/Wire"
 import { Result } from "effect"
 import * as net from "node:net"
 import { WebSocket } from "ws"
 import { utf8 } from "../../../harness/badInput.ts"
-import { messageBytesMax, path, subprotocol } from "../../src/internal/websocket/wire.ts"
+import { messageBytesMax, path, subprotocol } from "../../src/websocket/wire.ts"
 
 export interface Request {
   readonly target: Wire.Target

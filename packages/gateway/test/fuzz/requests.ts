@@ -1,7 +1,7 @@
 /** Generates one request for each way into a node or a gateway. */
 import type { Client } from "@distri/core"
-import { DatabaseServices } from "@distri/core/database/node/DatabaseServices"
-import * as Fingerprint from "@distri/core/rpc/codec/Fingerprint"
+import { DatabaseServices } from "@distri/database/node/DatabaseServices"
+import * as Fingerprint from "@distri/rpc/service/Fingerprint"
 import { Cause, Effect, Exit, Stream } from "effect"
 import * as http from "node:http"
 import { json, mutate, sizeUpTo, utf8 } from "../../../harness/badInput.ts"

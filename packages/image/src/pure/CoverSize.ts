@@ -52,7 +52,6 @@ export const countPixels = ({ height, width }: Size): number => width * height
  * ratio, up to 16 to 1, and the area that the body needs, unless `sideMin` makes it larger.
  *
  * @category functions
- * @since 0.1.0
  */
 export const outputSize = (cover: Size, samples: number, policy: SizePolicy): Size => {
   const pixels = Math.ceil(samples / 3)

@@ -5,7 +5,7 @@
  * holds those samples for each of the 256 bytes, so one mask and one OR on a machine word place up to four
  * samples.
  *
- * The functions are generators that yield about every millisecond, so that `internal/sliced.ts` can keep the
+ * The functions are generators that yield about every millisecond, so that `sliced.ts` can keep the
  * event loop responsive.
  *
  * **Gotcha**: `embed` accesses words, so `samples.byteOffset` must be a multiple of four.
@@ -53,7 +53,6 @@ const embedTables: Readonly<Record<Bits, EmbedTable>> = {
  * must ensure that the bytes fit.
  *
  * @category functions
- * @since 0.1.0
  */
 export function* embed(
   samples: Uint8Array,
@@ -81,7 +80,6 @@ export function* embed(
  * Reads `length` bytes from the low `bits` of the samples, starting at index `from`.
  *
  * @category functions
- * @since 0.1.0
  */
 export function* extract(
   samples: Uint8Array,

@@ -44,10 +44,7 @@ const heifFormatOf = (bytes: Uint8Array): Format => {
   return /he[iv][cxms]/.test(brands) ? "heic" : "something else"
 }
 
-/**
- * @category functions
- * @since 0.1.0
- */
+/** @category functions */
 export const formatOf = (bytes: Uint8Array): Format => {
   if (bytes.length === 0) return "nothing"
   if (hasBytesAt(bytes, 0, 0xff, 0xd8, 0xff)) return "jpeg"

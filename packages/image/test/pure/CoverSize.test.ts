@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import * as FastCheck from "fast-check"
-import { storedPngBytes } from "../../src/internal/pngWriter.ts"
+import { storedPngBytes } from "../../src/pngWriter.ts"
 import * as CoverSize from "../../src/pure/CoverSize.ts"
 
 const size = FastCheck.record({

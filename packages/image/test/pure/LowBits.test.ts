@@ -1,5 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
-import * as Sliced from "../../src/internal/sliced.ts"
+import * as Sliced from "../../src/sliced.ts"
 import type { Bits } from "../../src/pure/CoverSize.ts"
 import * as LowBits from "../../src/pure/LowBits.ts"
 import { noise, same } from "../support.ts"

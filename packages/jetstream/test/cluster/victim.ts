@@ -1,11 +1,11 @@
 /** A node that joins a test's cloud, in order to be killed. */
-import { Address } from "@distri/core/transport/Address"
+import { Address } from "@distri/rpc/transport/Address"
 import { assert } from "@effect/vitest"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Scope from "effect/Scope"
-import { MemoryNetwork } from "../../../core/src/transport/MemoryTransport.ts"
+import { MemoryNetwork } from "../../../rpc/src/transport/MemoryTransport.ts"
 import { address, NodeOverrides } from "../../../harness/cloud.ts"
 import { makeNetwork } from "../../../harness/network.ts"
 import * as Network from "../../../harness/relay/Network.ts"

@@ -1,6 +1,6 @@
 /** One node of `main.ts`. It records when it applies each probe, and replies to any message with a `Sample`. */
-import { CloudNode } from "@distri/core/cloud/CloudNode"
-import { Database } from "@distri/core/database/node/Database"
+import { CloudNode } from "@distri/core/CloudNode"
+import { Database } from "@distri/database/node/Database"
 import * as DistriNode from "@distri/node/DistriNode"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"

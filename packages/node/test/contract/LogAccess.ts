@@ -2,8 +2,8 @@
  * Exposes each method of a node's `ReplicatedLog` as a service, so that another process can run the contract
  * tests. Streams are paged.
  */
-import { LogMember } from "@distri/core/log/LogMember"
-import { LogRole } from "@distri/core/rpc/UpdateInfo"
+import { LogMember } from "@distri/log/protocol/LogMember"
+import { LogRole } from "@distri/rpc/wire/UpdateInfo"
 import {
   Ambiguous,
   Compacted,
@@ -17,9 +17,9 @@ import {
   TooLarge,
   Unavailable,
   WrongCluster
-} from "@distri/core/log/ReplicatedLog"
-import { Overloaded } from "@distri/core/rpc/RpcError"
-import * as Service from "@distri/core/rpc/Service"
+} from "@distri/log/protocol/ReplicatedLog"
+import { Overloaded } from "@distri/rpc/request/RpcError"
+import * as Service from "@distri/rpc/service/Service"
 import type * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"

@@ -1,6 +1,6 @@
 /** Controls a child process (`logNode.ts`) that runs log nodes, one after the other. */
-import { ClusterId } from "@distri/core/log/ReplicatedLog"
-import type { Address } from "@distri/core/transport/Address"
+import { ClusterId } from "@distri/log/protocol/ReplicatedLog"
+import type { Address } from "@distri/rpc/transport/Address"
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import { fileURLToPath } from "node:url"

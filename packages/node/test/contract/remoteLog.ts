@@ -1,11 +1,11 @@
 /** The log of a node in another process, through `LogAccess`. Asks once for each call. */
-import { type Caller, CallFailed } from "@distri/core/log/RaftTransport"
+import { type Caller, CallFailed } from "@distri/log/protocol/RaftTransport"
 import {
   Ambiguous,
   type LogIndex,
   type ReplicatedLog,
   Unavailable
-} from "@distri/core/log/ReplicatedLog"
+} from "@distri/log/protocol/ReplicatedLog"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"

@@ -1,7 +1,7 @@
 // @module-tag long
 import { Client } from "@distri/core"
 import { AnswerPeer, ConnectPeer } from "@distri/core/peer/Protocol"
-import { Address } from "@distri/core/transport/Address"
+import { Address } from "@distri/rpc/transport/Address"
 import { assert, it } from "@effect/vitest"
 import { Context, Effect, Layer, Logger, Schedule } from "effect"
 import { NodePeer } from "../../src/index.ts"

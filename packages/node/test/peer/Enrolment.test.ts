@@ -6,7 +6,7 @@ import * as Layer from "effect/Layer"
 import * as fs from "node:fs"
 import * as path from "node:path"
 import { newFolder } from "../../../harness/newFolder.ts"
-import * as CloudKeys from "../../src/internal/cloudKeys.ts"
+import * as CloudKeys from "../../src/cloudKeys.ts"
 import { Invite, NodePeer } from "../../src/index.ts"
 import { cloudKeyOf, newSecret, startCloud, tagOf } from "../../../harness/peer/cloud.ts"
 

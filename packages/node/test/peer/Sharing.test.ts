@@ -12,9 +12,9 @@ import { once } from "node:events"
 import * as fs from "node:fs"
 import * as net from "node:net"
 import * as path from "node:path"
-import { unseal } from "../../../core/src/peer/internal/bytes.ts"
-import * as CloudKeys from "../../src/internal/cloudKeys.ts"
-import * as PeerFile from "../../src/internal/peerFile.ts"
+import { unseal } from "../../../core/src/peer/bytes.ts"
+import * as CloudKeys from "../../src/cloudKeys.ts"
+import * as PeerFile from "../../src/peerFile.ts"
 import { startCloud, tagOf } from "../../../harness/peer/cloud.ts"
 
 const large = { name: "large", bytes: randomBytes(Envelope.contentMaxBytes) }

@@ -1,7 +1,7 @@
 /** Damages the replicas of real processes under writes: `pnpm check repair`. */
 import type { Address } from "@distri/core"
-import { ReplicaStats } from "@distri/core/cloud/ReplicaStats"
-import { CountDocuments, ReadCollection } from "@distri/core/database/node/DatabaseServices"
+import { ReplicaStats } from "@distri/features/monitoring/ReplicaStats"
+import { CountDocuments, ReadCollection } from "@distri/database/node/DatabaseServices"
 import { Effect, Schedule } from "effect"
 import assert from "node:assert/strict"
 import { parsed, wholeOf } from "../../../harness/commandLine.ts"

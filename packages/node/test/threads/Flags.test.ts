@@ -3,7 +3,7 @@ import { execFile } from "node:child_process"
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { promisify } from "node:util"
-import { inheritedFlags } from "../../src/internal/threads/pure/Flags.ts"
+import { inheritedFlags } from "../../src/threads/pure/Flags.ts"
 
 /** Ends a worker process if it runs on its main thread. */
 const preload = (name: string) =>

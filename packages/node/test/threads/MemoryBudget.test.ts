@@ -1,5 +1,5 @@
 import { assert, it } from "@effect/vitest"
-import * as MemoryBudget from "../../src/internal/threads/pure/MemoryBudget.ts"
+import * as MemoryBudget from "../../src/threads/pure/MemoryBudget.ts"
 
 const mebibyte = 2 ** 20
 

@@ -7,8 +7,8 @@ import {
   Service,
   ThreadStats
 } from "@distri/core"
-import { MemoryBucket } from "@distri/core/storage/MemoryBucket"
-import { StandIn } from "@distri/core/storage/Storage"
+import { MemoryBucket } from "@distri/database/protocol/storage/MemoryBucket"
+import { StandIn } from "@distri/database/protocol/storage/Storage"
 import { assert, describe, it } from "@effect/vitest"
 import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"

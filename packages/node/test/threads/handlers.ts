@@ -1,7 +1,7 @@
 /** Threaded services that behave, and that fail in every way. Each thread imports this module. */
-import { CurrentRequest, redirect, timeLeft } from "@distri/core/rpc/RequestContext"
-import * as Service from "@distri/core/rpc/Service"
-import * as User from "@distri/core/rpc/User"
+import { CurrentRequest, redirect, timeLeft } from "@distri/rpc/request/RequestContext"
+import * as Service from "@distri/rpc/service/Service"
+import * as User from "@distri/rpc/service/User"
 import * as Context from "effect/Context"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"

@@ -7,7 +7,7 @@ import { fork, spawnSync } from "node:child_process"
 import { once } from "node:events"
 import { readFile } from "node:fs/promises"
 import { text } from "node:stream/consumers"
-import { memoryLimitBytes } from "../../src/internal/processLimits.ts"
+import { memoryLimitBytes } from "../../src/process/processLimits.ts"
 import { start } from "./unrulyNode.ts"
 
 /** An orphan stays a zombie until the system's first process waits for it. */

@@ -1,5 +1,5 @@
 /** A service whose calls leave work behind, or open long-lived handles. Its payload is "action/ending". */
-import * as Service from "@distri/core/rpc/Service"
+import * as Service from "@distri/rpc/service/Service"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Pool from "effect/Pool"

@@ -1,5 +1,5 @@
 /** A service whose work outlives its call, or is native. Each worker imports this module. */
-import * as Service from "@distri/core/rpc/Service"
+import * as Service from "@distri/rpc/service/Service"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import { execFileSync, execSync, fork, spawn, spawnSync } from "node:child_process"

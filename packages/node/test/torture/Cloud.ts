@@ -1,8 +1,8 @@
 /** Starts, stops and inspects the nodes of a torture run, by name. */
-import type { Client } from "@distri/core/client/Client"
-import type { Stats } from "@distri/core/cloud/Stats"
-import { StatsService } from "@distri/core/cloud/PublicServices"
-import type { Address } from "@distri/core/transport/Address"
+import type { Client } from "@distri/core/Client"
+import type { Stats } from "@distri/features/monitoring/Stats"
+import { StatsService } from "@distri/features/monitoring/PublicServices"
+import type { Address } from "@distri/rpc/transport/Address"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Scope from "effect/Scope"

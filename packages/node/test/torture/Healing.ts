@@ -1,6 +1,6 @@
 /** Checks that a cloud recovers after all faults have ended. */
-import type { Client } from "@distri/core/client/Client"
-import { GetDocument } from "@distri/core/database/node/DatabaseServices"
+import type { Client } from "@distri/core/Client"
+import { GetDocument } from "@distri/database/node/DatabaseServices"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
 import * as Hang from "../../../harness/hang.ts"

@@ -3,8 +3,8 @@
  *
  * One node sleeps through it all. It knows none of the lost commits, so only the new log id can stop it.
  */
-import { GetDocument } from "@distri/core/database/node/DatabaseServices"
-import type { ResumeToken } from "@distri/core/database/protocol/Documents"
+import { GetDocument } from "@distri/database/node/DatabaseServices"
+import type { ResumeToken } from "@distri/database/protocol/Documents"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"

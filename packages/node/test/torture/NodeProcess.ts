@@ -1,5 +1,5 @@
 /** Starts one node as a child process, and sends it signals. */
-import type { Address } from "@distri/core/transport/Address"
+import type { Address } from "@distri/rpc/transport/Address"
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import { fileURLToPath } from "node:url"

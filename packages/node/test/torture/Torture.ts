@@ -4,7 +4,7 @@
  * Every connection goes through a relay of this process (`harness/relay`). Seed and options decide
  * which faults are drawn, not what comes of them: real time is not repeatable.
  */
-import { Client } from "@distri/core/client/Client"
+import { Client } from "@distri/core/Client"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Layer from "effect/Layer"

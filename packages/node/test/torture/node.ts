@@ -4,8 +4,8 @@
  * The node sends `ready` to its parent, gives up its vote on the message `leave`, and stops on SIGTERM or
  * when its parent exits. `--route FROM=TO` makes it dial TO instead of FROM.
  */
-import { CloudNode } from "@distri/core/cloud/CloudNode"
-import type { EngineLayer } from "@distri/core/log/LogEngine"
+import { CloudNode } from "@distri/core/CloudNode"
+import type { EngineLayer } from "@distri/log/protocol/LogEngine"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as RpcGroup from "effect/rpc/RpcGroup"

@@ -9,7 +9,7 @@ import type { State } from "@distri/store/state/State"
 import * as Tree from "@distri/store/tree/Tree"
 import { LogIndex } from "@distri/store/value/LogIndex"
 import * as Work from "@distri/store/Work"
-import type { Proposed } from "../../src/internal/prepare.ts"
+import type { Proposed } from "../../src/prepare.ts"
 import type { Data } from "./Data.ts"
 
 export const bySystem = (operation: Operation): Proposed => ({

@@ -3,7 +3,7 @@
  * then, in the order of their commits, on a node with the embedded store. Outcomes and live results must be the same.
  */
 import { Client, CloudNode, Collection, db, Mutation, Query } from "@distri/core"
-import type { LogEngine } from "@distri/core/log/LogEngine"
+import type { LogEngine } from "@distri/log/protocol/LogEngine"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"

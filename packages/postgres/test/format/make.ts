@@ -4,7 +4,7 @@
  */
 import * as Effect from "effect/Effect"
 import { writeFileSync } from "node:fs"
-import { format } from "../../src/internal/sql/tables.ts"
+import { format } from "../../src/sql/tables.ts"
 import * as Postgres from "../../../harness/postgres/Postgres.ts"
 import * as Sample from "../sample.ts"
 import { dump, fileOf } from "./dump.ts"

@@ -10,7 +10,7 @@ import { rerun } from "../../../harness/rerun.ts"
 import type { runner } from "../../../harness/simulated.ts"
 import { startCloud } from "../../../harness/peer/cloud.ts"
 import { PostgresEngine } from "../../src/index.ts"
-import * as Server from "../../src/internal/server.ts"
+import * as Server from "../../src/server/server.ts"
 import { withSharedServer } from "../../../harness/postgres/sharedServer.ts"
 
 const Cloud = Context.Reference("test/Cloud", {

@@ -17,7 +17,7 @@ import { once } from "node:events"
 import * as Net from "node:net"
 import { skipOrFail } from "../../../harness/missingProgram.ts"
 import { PostgresEngine, type PostgresOptions } from "../../src/index.ts"
-import * as Server from "../../src/internal/server.ts"
+import * as Server from "../../src/server/server.ts"
 import * as Postgres from "../../../harness/postgres/Postgres.ts"
 
 export class Notes extends Collection.make("notes", {

@@ -16,7 +16,6 @@ export interface ConfChangeStep {
  * - `JointExplicit`: enters a joint configuration, which the caller leaves by proposing empty `changes`.
  *
  * @category models
- * @since 0.1.0
  */
 export interface ConfChange {
   readonly transition: "Auto" | "JointImplicit" | "JointExplicit"

@@ -11,7 +11,6 @@ import { compareIds, type IncarnationId } from "../IncarnationId.ts"
  * `learners` is disjoint from `voters` and `votersOutgoing`. `learnersNext` is disjoint from `voters`.
  *
  * @category models
- * @since 0.1.0
  */
 export interface Configuration {
   readonly voters: ReadonlyArray<IncarnationId>
@@ -25,7 +24,6 @@ export interface Configuration {
  * The configuration of a node before its first snapshot: no members.
  *
  * @category constructors
- * @since 0.1.0
  */
 export const emptyConfiguration: Configuration = {
   voters: [],
@@ -39,7 +37,6 @@ export const emptyConfiguration: Configuration = {
  * The first configuration of a new cloud: only voters. `ids` need not be sorted.
  *
  * @category constructors
- * @since 0.1.0
  */
 export const withVoters = (ids: Iterable<IncarnationId>): Configuration => ({
   ...emptyConfiguration,

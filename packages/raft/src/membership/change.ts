@@ -24,7 +24,6 @@ import { type Configuration, isJoint, sameConfiguration, sortedIds } from "./Con
  * - `NoName`: a step has an empty id.
  *
  * @category errors
- * @since 0.1.0
  */
 export type ConfChangeError =
   | "AlreadyJoint"
@@ -42,7 +41,6 @@ export type ConfChangeError =
  * Unlike in etcd-io/raft, an `Auto` change with several steps is not joint if at most one voter changes.
  *
  * @category combinators
- * @since 0.1.0
  */
 export const applyChange = (
   configuration: Configuration,

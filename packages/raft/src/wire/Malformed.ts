@@ -2,7 +2,6 @@
  * The result of decoding invalid bytes. `problem` is meant for people to read; do not match on it.
  *
  * @category errors
- * @since 0.1.0
  */
 export interface Malformed {
   readonly _tag: "Malformed"

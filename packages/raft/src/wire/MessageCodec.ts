@@ -44,10 +44,7 @@ const tags = [
   "ReadIndexResp"
 ] as const satisfies ReadonlyArray<Message["_tag"]>
 
-/**
- * @category constructors
- * @since 0.1.0
- */
+/** @category constructors */
 export const encodeMessage = (message: Message): Uint8Array => {
   const writer = new Writer(
     baseCapacity + (message._tag === "App" ? estimateEntriesBytes(message.entries) : 0)
@@ -67,7 +64,6 @@ export const encodeMessage = (message: Message): Uint8Array => {
  * longer than `limit.entryMaxBytes` (without `limit`, Raft's default) makes the message `Malformed`.
  *
  * @category constructors
- * @since 0.1.0
  */
 export const decodeMessage: Decode<Message> = (
   bytes: Uint8Array,

@@ -22,54 +22,45 @@ import { Writer } from "./Writer.ts"
  * The part of a batch (one disk write, see `Output.ts`) that is stored.
  *
  * @category models
- * @since 0.1.0
  */
 export type StoredBatch = Pick<Batch, "hardState" | "truncateFrom" | "entries" | "snapshot">
 
 /** The first byte of every record. Records are stored, so a change of their encoding needs a new version. */
 const version = 1
 
-/** @since 0.1.0 */
 export const encodeBatch = (batch: StoredBatch): Uint8Array => {
   const writer = makeVersionedWriter(256 + estimateEntriesBytes(batch.entries))
   writeBatch(writer, batch)
   return writer.finish()
 }
 
-/** @since 0.1.0 */
 export const decodeBatch: Decode<StoredBatch> = (bytes: Uint8Array, limit?: EntryLimit) =>
   decode(bytes, (reader) => readBatch(reader, limit))
 
-/** @since 0.1.0 */
 export const encodeHardState = (hardState: HardState): Uint8Array => {
   const writer = makeVersionedWriter(64)
   writeHardState(writer, hardState)
   return writer.finish()
 }
 
-/** @since 0.1.0 */
 export const decodeHardState = (bytes: Uint8Array): HardState | Malformed =>
   decode(bytes, readHardState)
 
-/** @since 0.1.0 */
 export const encodeSnapshotMeta = (snapshot: SnapshotMeta): Uint8Array => {
   const writer = makeVersionedWriter(256)
   writeSnapshot(writer, snapshot)
   return writer.finish()
 }
 
-/** @since 0.1.0 */
 export const decodeSnapshotMeta = (bytes: Uint8Array): SnapshotMeta | Malformed =>
   decode(bytes, readSnapshot)
 
-/** @since 0.1.0 */
 export const encodeEntry = (entry: Entry): Uint8Array => {
   const writer = makeVersionedWriter(16 + estimateEntriesBytes([entry]))
   writeIndexedEntries(writer, [entry])
   return writer.finish()
 }
 
-/** @since 0.1.0 */
 export const decodeEntry: Decode<Entry> = (bytes: Uint8Array, limit?: EntryLimit) =>
   decode(bytes, (reader) => {
     const entries = readIndexedEntries(reader, limit)

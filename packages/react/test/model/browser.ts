@@ -5,7 +5,7 @@ import { createRequire } from "node:module"
 import type * as ReactDom from "react-dom"
 import type * as ReactDomClient from "react-dom/client"
 import { replace, replaceValue } from "../../../simulation/src/kernel/platform/replace.ts"
-import { StoreContext } from "../../src/internal/context.ts"
+import { StoreContext } from "../../src/context.ts"
 
 // The shared copy comes first. Node.js may give an empty module for one that was evicted, and is imported later.
 await import("react-dom/client")

@@ -5,9 +5,9 @@
  * The `examples` of a schema come before new values (SIM60).
  * Once people have signed up, a `Scene` chooses the known values and the user.
  */
-import * as Parts from "@distri/core/rpc/codec/Parts"
-import * as Service from "@distri/core/rpc/Service"
-import type * as User from "@distri/core/rpc/User"
+import * as Parts from "@distri/rpc/codec/values/Parts"
+import * as Service from "@distri/rpc/service/Service"
+import type * as User from "@distri/rpc/service/User"
 import * as DateTime from "effect/DateTime"
 import * as Option from "effect/Option"
 import type * as Schema from "effect/Schema"
@@ -29,7 +29,7 @@ import {
   type Value
 } from "./Memory.ts"
 import { Scene } from "./Scene.ts"
-import { type Call, leavesOf, type Path, withPart } from "./Script.ts"
+import { type Call, leavesOf, type Path, withPart } from "./script/Script.ts"
 import { firstPage, fullSample, steered } from "./shapes.ts"
 import type { Tenant } from "./tenants.ts"
 

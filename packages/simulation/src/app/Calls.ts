@@ -1,10 +1,4 @@
 /** Makes the calls of a script, and keeps their outcomes. */
-import type { FullClient } from "@distri/core/client/Client"
-import { definitionOf } from "@distri/core/functions/protocol/PresenceService"
-import { CurrentHeaders } from "@distri/core/rpc/Claims"
-import * as Parts from "@distri/core/rpc/codec/Parts"
-import { addressHeader, needsAddress } from "@distri/core/rpc/Limit"
-import * as Service from "@distri/core/rpc/Service"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
@@ -12,21 +6,19 @@ import * as Option from "effect/Option"
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
+import type { FullClient } from "@distri/core/client/protocol/ClientMembers"
+import { definitionOf } from "@distri/functions/protocol/PresenceService"
+import { CurrentHeaders } from "@distri/rpc/request/Claims"
+import * as Parts from "@distri/rpc/codec/values/Parts"
+import { addressHeader, needsAddress } from "@distri/rpc/service/Limit"
+import * as Service from "@distri/rpc/service/Service"
 import type { Invariant, SuccessfulCall } from "./CheckOptions.ts"
 import { contentOf } from "./exposures/Marks.ts"
 import { isUpload, withBytes } from "./files.ts"
 import * as Json from "./json.ts"
 import type { Memory } from "./Memory.ts"
-import type { Call } from "./Script.ts"
+import type { Call, Request } from "./script/Script.ts"
 import type { Sharing } from "./Sharing.ts"
-
-/** A call whose references are resolved. */
-export interface Request {
-  readonly call: Call
-  readonly service: Service.Any
-  readonly user: SuccessfulCall<never>["user"]
-  readonly payload: unknown
-}
 
 /** A result or a declared error, as JSON. Undefined if the cloud gave neither. */
 export type Answer = { readonly result: unknown } | { readonly error: unknown } | undefined

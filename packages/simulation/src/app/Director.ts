@@ -2,7 +2,7 @@
  * Runs an application in the simulator: starts its nodes, each with a disk, and its clients, and counts their calls.
  * What happens then is up to the check (`runScript.ts`) or the rehearsal (`rehearsalRun.ts`).
  */
-import type { CloudNodeOptions } from "@distri/core/cloud/CloudNode"
+import type { CloudNodeOptions } from "@distri/core/cloud/options/CloudNodeOptions"
 import type { SimKernel, Steps } from "../kernel/SimKernel.ts"
 import type { AnyOptions } from "../program/Options.ts"
 import type { SimClient } from "../program/Program.ts"

@@ -8,7 +8,7 @@
  * Two tenants get documents of every kind (SIM62), on which others then intrude (SIM63). A service that destroys
  * a tenant is held back until that is done (SIM64).
  */
-import type * as Service from "@distri/core/rpc/Service"
+import type * as Service from "@distri/rpc/service/Service"
 import type { Random } from "../random/Random.ts"
 import { type Caller, isIdName } from "./Caller.ts"
 import { returnsData, writes } from "./Calls.ts"
@@ -17,7 +17,7 @@ import { intrusions } from "./intrusions.ts"
 import { documentsOf, isOfAnother, type Lead, needsOf, pastOf } from "./Lead.ts"
 import { type Memory, nameOf, type Source } from "./Memory.ts"
 import { repeatRatioOf } from "./repeats.ts"
-import { type Call, leavesOf, type Step } from "./Script.ts"
+import { type Call, leavesOf, type Step } from "./script/Script.ts"
 import { sessionsLastMs } from "./sessions.ts"
 import { crowd, names } from "./signUps.ts"
 import { isDestructive, isSweep, lonerOf, mayDestroy, type Tenant, tenantsOf } from "./tenants.ts"

@@ -1,9 +1,9 @@
 /** What the `Explorer` learns about a service, from the calls of it. */
-import type * as Service from "@distri/core/rpc/Service"
+import type * as Service from "@distri/rpc/service/Service"
 import { writes } from "./Calls.ts"
 import { isUpload } from "./files.ts"
 import type { Memory, Source } from "./Memory.ts"
-import { type Call, isReference, leavesOf } from "./Script.ts"
+import { type Call, isReference, leavesOf } from "./script/Script.ts"
 
 export interface Lead {
   readonly service: Service.Any

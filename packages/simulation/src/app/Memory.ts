@@ -1,12 +1,19 @@
 /** Remembers the users, the successful calls and the stored documents of a run, whose values later calls use. */
 import type { Person, TestUser } from "@distri/core/cloud/TestUsers"
-import { collectionInfos } from "@distri/core/functions/node/Inspection"
+import { collectionInfos } from "@distri/functions/node/Inspection"
 import type { State, Stored } from "@distri/store/state/State"
 import * as Tree from "@distri/store/tree/Tree"
 import * as Iterable from "effect/Iterable"
 import { epochMs } from "../kernel/simClock.ts"
 import * as Coverage from "./Coverage.ts"
-import { type Call, isReference, leavesOf, mapLeaves, type Path, type Reference } from "./Script.ts"
+import {
+  type Call,
+  isReference,
+  leavesOf,
+  mapLeaves,
+  type Path,
+  type Reference
+} from "./script/Script.ts"
 
 /** A text or number, with the name of its field. `written` is how a script gives it. */
 export interface Value {

@@ -2,7 +2,7 @@
  * Remembers the jobs whose latest attempt failed after an answer of an unavailable server (SIM82). The check generates
  * the URLs and skips the delays between attempts, so such a job can use up its attempts without any bug.
  */
-import type { Intermediary } from "@distri/core/functions/node/Inspection"
+import type { Intermediary } from "@distri/functions/node/Inspection"
 import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"

@@ -1,23 +1,33 @@
 /** Carries out the steps of a script, and checks after each what it was allowed to do. */
-import { Client } from "@distri/core/client/Client"
-import type { TestUser } from "@distri/core/cloud/TestUsers"
-import { Database } from "@distri/core/database/node/Database"
-import * as Service from "@distri/core/rpc/Service"
 import type { SecureRandom } from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
 import * as Equal from "effect/Equal"
 import * as Fiber from "effect/Fiber"
 import * as Schedule from "effect/Schedule"
 import type * as Scope from "effect/Scope"
+import { Client } from "@distri/core/Client"
+import type { TestUser } from "@distri/core/cloud/TestUsers"
+import { Database } from "@distri/database/node/Database"
+import * as Service from "@distri/rpc/service/Service"
+import { asSystem } from "@distri/functions/System"
 import type { World } from "../program/World.ts"
-import type { Answer, Request } from "./Calls.ts"
+import type { Answer } from "./Calls.ts"
+import type {
+  Again,
+  Burst,
+  Call,
+  Request,
+  RouteCall,
+  SignOut,
+  SignUp,
+  Step,
+  Wait
+} from "./script/Script.ts"
 import type { Change } from "./Memory.ts"
 import { Oracle, type Parts } from "./Oracle.ts"
 import * as Routes from "./Routes.ts"
-import type { Again, Burst, Call, RouteCall, SignOut, SignUp, Step, Wait } from "./Script.ts"
 import { signUp } from "./signUps.ts"
 import { describeCause, show, Violation } from "./Violation.ts"
-import { asSystem } from "@distri/core/functions/System"
 
 type Playing = Effect.Effect<void, Violation, Scope.Scope | SecureRandom>
 

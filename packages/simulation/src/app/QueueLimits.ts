@@ -1,5 +1,5 @@
 /** Compares the starts of jobs on all nodes with the limits that their queues declare (SIM77). */
-import type { Attempt } from "@distri/core/functions/node/Inspection"
+import type { Attempt } from "@distri/functions/node/Inspection"
 import type { State } from "@distri/store/state/State"
 import { find } from "./exposures/documents.ts"
 import { Violation } from "./Violation.ts"

@@ -3,15 +3,15 @@
  * made-up signature, and with bodies that its services have taken or that are no JSON (SIM69).
  */
 import type { OpenRoutes } from "@distri/core/cloud/Simulator"
-import * as Service from "@distri/core/rpc/Service"
+import * as Service from "@distri/rpc/service/Service"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Logger from "effect/Logger"
 import type { Answer } from "./Calls.ts"
 import { isOfTheCloud } from "./defects.ts"
-import type { Watch } from "./exposures/Watch.ts"
+import type { Watch } from "./Watch.ts"
 import { type Memory, named } from "./Memory.ts"
-import type { RouteCall } from "./Script.ts"
+import type { RouteCall } from "./script/Script.ts"
 import { describeCause, show, Violation } from "./Violation.ts"
 
 const bodiesMax = 12

@@ -22,7 +22,7 @@ import {
   type Source,
   type Value
 } from "./Memory.ts"
-import { leavesOf } from "./Script.ts"
+import { leavesOf } from "./script/Script.ts"
 import { above, beside, isOf, peopleNamedBy, type Tenant } from "./tenants.ts"
 
 /** The share of values that are taken from anywhere: another's, or a deleted one. */

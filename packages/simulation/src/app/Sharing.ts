@@ -11,8 +11,8 @@
  *   its default value into both. A user counts only if Distri has decoded it for the call: `Me.as` and layers provide
  *   the program's own objects.
  */
-import { DbWrite } from "@distri/core/functions/DbWrite"
-import { type Intermediary, userKindOf } from "@distri/core/functions/node/Inspection"
+import { DbWrite } from "@distri/functions/DbWrite"
+import { type Intermediary, userKindOf } from "@distri/functions/node/Inspection"
 import type { State } from "@distri/store/state/State"
 import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"

@@ -3,8 +3,8 @@
  * build an effect for a case that does not come. Unlike `distri dev`, a check sees all runs of a line, and so needs
  * no source.
  */
-import { callSitesOf, placeOf } from "@distri/core/callSites"
-import type { WriteWitness } from "@distri/core/functions/node/Inspection"
+import { callSitesOf, placeOf } from "@distri/rpc/base/callSites"
+import type { WriteWitness } from "@distri/functions/node/Inspection"
 import * as Effect from "effect/Effect"
 
 export class UnrunWrites {

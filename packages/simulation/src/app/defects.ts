@@ -1,5 +1,5 @@
 /** Finds the defects of handlers in the log of a node. The caller only learns that there was one. */
-import * as Service from "@distri/core/rpc/Service"
+import * as Service from "@distri/rpc/service/Service"
 import * as Cause from "effect/Cause"
 import * as Logger from "effect/Logger"
 import { timeoutSeconds } from "./Calls.ts"

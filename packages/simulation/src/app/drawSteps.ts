@@ -1,5 +1,5 @@
 /** Draws the steps of a run, each after the last has ended: calls one by one, and now and then a burst. */
-import * as Service from "@distri/core/rpc/Service"
+import * as Service from "@distri/rpc/service/Service"
 import type { Fault } from "../program/Fault.ts"
 import { drawFaults } from "../program/FaultPlan.ts"
 import { machineNames } from "../program/Options.ts"
@@ -9,7 +9,7 @@ import { writes } from "./Calls.ts"
 import { Explorer } from "./Explorer.ts"
 import type { Memory } from "./Memory.ts"
 import { drawRepeats, repeatRatioOf } from "./repeats.ts"
-import type { Burst, Call, Step } from "./Script.ts"
+import type { Burst, Call, Step } from "./script/Script.ts"
 import type { Accounts } from "./signUps.ts"
 import { isDestructive, isHub, isSweep } from "./tenants.ts"
 

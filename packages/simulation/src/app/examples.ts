@@ -1,12 +1,12 @@
 /** Puts the `examples` of a schema into a drawn value: those of a field, of a list or of a whole struct (SIM60). */
-import * as Parts from "@distri/core/rpc/codec/Parts"
+import * as Parts from "@distri/rpc/codec/values/Parts"
 import { memoize } from "effect/Function"
 import * as Option from "effect/Option"
 import type * as Schema from "effect/Schema"
 import type * as SchemaAST from "effect/SchemaAST"
 import type { Random } from "../random/Random.ts"
 import * as Json from "./json.ts"
-import type { Path } from "./Script.ts"
+import type { Path } from "./script/Script.ts"
 
 interface Shaped {
   readonly shape: unknown

@@ -1,15 +1,15 @@
 /** Lets a check call uploads, and pass their results on (FI10). */
-import { isStoredFile, StoredFile } from "@distri/core/database/protocol/StoredFile"
-import * as Parts from "@distri/core/rpc/codec/Parts"
-import { join } from "@distri/core/rpc/files"
-import type * as Service from "@distri/core/rpc/Service"
+import { isStoredFile, StoredFile } from "@distri/database/protocol/StoredFile"
+import * as Parts from "@distri/rpc/codec/values/Parts"
+import { join } from "@distri/rpc/service/files"
+import type * as Service from "@distri/rpc/service/Service"
 import { equals } from "effect/Equal"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import type { Random } from "../random/Random.ts"
 import { contentOf } from "./exposures/Marks.ts"
 import type { Memory } from "./Memory.ts"
-import { type Call, mapLeaves, type Path } from "./Script.ts"
+import { type Call, mapLeaves, type Path } from "./script/Script.ts"
 
 export const fileTypes = ["image/png", "image/jpeg", "application/pdf", "text/csv", "video/mp4"]
 

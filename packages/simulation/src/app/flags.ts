@@ -3,7 +3,7 @@ import type * as Schema from "effect/Schema"
 import type { Random } from "../random/Random.ts"
 import * as Json from "./json.ts"
 import { nameOf } from "./Memory.ts"
-import { mapLeaves } from "./Script.ts"
+import { mapLeaves } from "./script/Script.ts"
 
 const hides =
   /paused|disabled|inactive|archived|draft|hidden|deleted|trashed|private|muted|suspended|unlisted|unpublished|invisible/i

@@ -1,7 +1,7 @@
 /** Formats a finding as a test that repeats it. */
 import type { CheckOptions } from "./CheckOptions.ts"
 import type { Finding } from "./runScript.ts"
-import { type Call, callsOf, isReference, leavesOf, type Step } from "./Script.ts"
+import { type Call, callsOf, isReference, leavesOf, type Step } from "./script/Script.ts"
 
 export const formatTest = ({ rule, script, subject }: Finding, options: CheckOptions): string => {
   const { nodes, seed, steps } = script

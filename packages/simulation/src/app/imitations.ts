@@ -3,7 +3,7 @@
  * document may need a rare combination of values, as an incident needs a failing URL and few retries.
  */
 import type { Memory } from "./Memory.ts"
-import type { Call } from "./Script.ts"
+import type { Call } from "./script/Script.ts"
 import { above, type Tenant } from "./tenants.ts"
 
 /** `waits`: the ids of the steps in which only jobs have run. */

@@ -1,12 +1,12 @@
 /** Turns the calls of two tenants' founders into those of people who may have no right to them (SIM63). */
-import * as Parts from "@distri/core/rpc/codec/Parts"
-import * as Service from "@distri/core/rpc/Service"
+import * as Parts from "@distri/rpc/codec/values/Parts"
+import * as Service from "@distri/rpc/service/Service"
 import * as Struct from "effect/Struct"
 import type { Caller } from "./Caller.ts"
 import { writes } from "./Calls.ts"
 import * as Json from "./json.ts"
 import type { Memory } from "./Memory.ts"
-import { type Call, isReference, leavesOf } from "./Script.ts"
+import { type Call, isReference, leavesOf } from "./script/Script.ts"
 import { lonerOf, type Tenant } from "./tenants.ts"
 
 const mixesMax = 4

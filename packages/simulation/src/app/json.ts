@@ -1,6 +1,6 @@
 /** Converts between the values of a schema and the JSON of a script, and draws such JSON. */
-import { jsonText } from "@distri/core/rpc/codec/jsonText"
-import * as Parts from "@distri/core/rpc/codec/Parts"
+import { jsonText } from "@distri/rpc/codec/json/jsonText"
+import * as Parts from "@distri/rpc/codec/values/Parts"
 import * as Arbitrary from "effect/Arbitrary"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"

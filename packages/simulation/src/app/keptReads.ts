@@ -2,9 +2,9 @@
  * Finds a query that keeps a result of `db` in a variable, for its later runs (SIM46). A node cannot see that. Here
  * each guard and handler of a query runs twice at one version, and must make the same kinds of read.
  */
-import { DbRead } from "@distri/core/functions/DbRead"
-import { DbWrite } from "@distri/core/functions/DbWrite"
-import type { Intermediary } from "@distri/core/functions/node/Inspection"
+import { DbRead } from "@distri/functions/DbRead"
+import { DbWrite } from "@distri/functions/DbWrite"
+import type { Intermediary } from "@distri/functions/node/Inspection"
 import { copy } from "@distri/store/value/Copy"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"

@@ -4,9 +4,9 @@
  * **Gotchas**: their handlers are called directly, because `database: "nodes"` closes them to clients. So call them only
  * while no fault touches the node.
  */
-import * as Consumers from "@distri/core/cloud/ConsumerServices"
-import * as Workflows from "@distri/core/cloud/workflows/WorkflowServices"
-import { Database } from "@distri/core/database/node/Database"
+import * as Consumers from "@distri/features/topics/ConsumerServices"
+import * as Workflows from "@distri/features/admin/WorkflowServices"
+import { Database } from "@distri/database/node/Database"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import type * as Rpc from "effect/rpc/Rpc"

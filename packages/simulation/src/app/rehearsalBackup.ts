@@ -1,7 +1,7 @@
 /** Reads the backup of a rehearsal once, and shows it to simulated nodes as a file that they cannot change. */
 import { readFile } from "node:fs/promises"
-import * as Backup from "@distri/core/database/node/Backup"
-import { Disk, type DiskFile } from "@distri/core/log/storage/Disk"
+import * as Backup from "@distri/features/backup/Backup"
+import { Disk, type DiskFile } from "@distri/log/storage/Disk"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Stream from "effect/Stream"

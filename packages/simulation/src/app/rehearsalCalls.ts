@@ -1,6 +1,6 @@
 /** A client of a rehearsal. It calls the services of its own release, with the values of stored documents. */
-import { Client } from "@distri/core/client/Client"
-import type * as Service from "@distri/core/rpc/Service"
+import { Client } from "@distri/core/Client"
+import type * as Service from "@distri/rpc/service/Service"
 import * as Effect from "effect/Effect"
 import type { Random } from "../random/Random.ts"
 import { Caller } from "./Caller.ts"

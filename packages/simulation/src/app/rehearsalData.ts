@@ -1,7 +1,7 @@
 /** Compares what is stored with the collections that a release declares. */
-import type * as Collection from "@distri/core/database/collection/Collection"
-import type { Database } from "@distri/core/database/node/Database"
-import { upgradeFailed } from "@distri/core/functions/node/Inspection"
+import type * as Collection from "@distri/database/collection/Collection"
+import type { Database } from "@distri/database/node/Database"
+import { upgradeFailed } from "@distri/functions/node/Inspection"
 import { matchesMax } from "@distri/store/command/Limits"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"

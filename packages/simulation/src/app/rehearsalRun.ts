@@ -5,15 +5,16 @@
  *   restore, calls | deploy, faults | calls, data, wake workflows, calls | rollback, faults | calls, data, wake
  * ```
  */
-import { Client } from "@distri/core/client/Client"
-import type { CloudNodeOptions } from "@distri/core/cloud/CloudNode"
-import { Database } from "@distri/core/database/node/Database"
-import type * as Service from "@distri/core/rpc/Service"
 import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Layer from "effect/Layer"
+import { Client } from "@distri/core/Client"
+import type { CloudNodeOptions } from "@distri/core/cloud/options/CloudNodeOptions"
+import { Database } from "@distri/database/node/Database"
+import type * as Service from "@distri/rpc/service/Service"
+import { asSystem } from "@distri/functions/System"
 import { epochMs } from "../kernel/simClock.ts"
 import type { Steps } from "../kernel/SimKernel.ts"
 import { drawFaults } from "../program/FaultPlan.ts"
@@ -34,7 +35,6 @@ import { misfits, missingIndexes, outdatedReads, refusalIn } from "./rehearsalDa
 import { Findings, isCertain, keyOf, type Sighting, withoutData } from "./rehearsalFindings.ts"
 import { accountsOf, crowd, names, signUp } from "./signUps.ts"
 import { finishWork } from "./workflows.ts"
-import { asSystem } from "@distri/core/functions/System"
 
 type Side = "old" | "new"
 

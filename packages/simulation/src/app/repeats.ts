@@ -1,10 +1,10 @@
 /** Sends a write that has succeeded again under a new key, as a provider repeats a webhook (SIM65). */
-import * as Service from "@distri/core/rpc/Service"
+import * as Service from "@distri/rpc/service/Service"
 import type { Random } from "../random/Random.ts"
 import { writes } from "./Calls.ts"
 import { isUpload } from "./files.ts"
 import type { Memory } from "./Memory.ts"
-import type { Call } from "./Script.ts"
+import type { Call } from "./script/Script.ts"
 
 /** Nobody waits for the answer of a service without a user, so its sender repeats it most. */
 export const repeatRatioOf = (service: Service.Any): number =>

@@ -7,7 +7,7 @@ import { withActiveFlags } from "./flags.ts"
 import * as Json from "./json.ts"
 import { nameOf } from "./Memory.ts"
 import { withOptionals } from "./optionals.ts"
-import { leavesOf } from "./Script.ts"
+import { leavesOf } from "./script/Script.ts"
 
 /** Of a few, that with the most fields, so that a document gets its optional ones too, such as a file. */
 export const fullSample = (schema: Schema.Top, random: Random): Option.Option<unknown> => {

@@ -3,7 +3,7 @@ import * as Effect from "effect/Effect"
 import { listShrinker, shrink, type Shrinker } from "../fault/shrink.ts"
 import type { Fault } from "../program/Fault.ts"
 import type { Finding } from "./runScript.ts"
-import type { Burst, Call, Script, Step } from "./Script.ts"
+import type { Burst, Call, Script, Step } from "./script/Script.ts"
 
 const runsMax = 300
 /** In a longer script, the steps that a failure needs are too scattered for halving. */

@@ -1,7 +1,7 @@
 /** Signs the people of a check up and out, as its options or a Layer of the node say (SIM47). */
-import type { Client } from "@distri/core/client/Client"
+import type { Client } from "@distri/core/Client"
 import { type Person, type SignUps, TestUsers } from "@distri/core/cloud/TestUsers"
-import type { Database } from "@distri/core/database/node/Database"
+import type { Database } from "@distri/database/node/Database"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"

@@ -1,7 +1,7 @@
 /** Sets the clocks of a run ahead without harming the jobs and schedules that are under way (SIM79). */
-import { SteerSchedule } from "@distri/core/cloud/workflows/WorkflowServices"
-import type { Database } from "@distri/core/database/node/Database"
-import { asSystem } from "@distri/core/functions/System"
+import { SteerSchedule } from "@distri/features/admin/WorkflowServices"
+import type { Database } from "@distri/database/node/Database"
+import { asSystem } from "@distri/functions/System"
 import type { State } from "@distri/store/state/State"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"

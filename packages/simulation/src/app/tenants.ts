@@ -5,10 +5,10 @@
  * is called a membership. The topmost document that it leads to is a tenant, and owns all that lead to it too.
  * Links through people are not followed: they would join all tenants.
  */
-import type * as Service from "@distri/core/rpc/Service"
+import type * as Service from "@distri/rpc/service/Service"
 import { writes } from "./Calls.ts"
 import { isKey, type Memory, type Source, type Value } from "./Memory.ts"
-import { type Call, leavesOf } from "./Script.ts"
+import { type Call, leavesOf } from "./script/Script.ts"
 
 export interface Seat {
   readonly person: string

@@ -5,10 +5,10 @@
  * at the start is awaited: a cron job would start more for ever.
  * Call this only while no fault touches the node; see `operator.ts`.
  */
-import * as Consumers from "@distri/core/cloud/ConsumerServices"
-import type { Job, JobState, Run, RunDetail } from "@distri/core/cloud/workflows/Work"
-import * as Workflows from "@distri/core/cloud/workflows/WorkflowServices"
-import type { Database } from "@distri/core/database/node/Database"
+import * as Consumers from "@distri/features/topics/ConsumerServices"
+import type { Job, JobState, Run, RunDetail } from "@distri/features/admin/Work"
+import * as Workflows from "@distri/features/admin/WorkflowServices"
+import type { Database } from "@distri/database/node/Database"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import type * as Rpc from "effect/rpc/Rpc"

@@ -7,7 +7,6 @@ import type { Operation } from "./Operation.ts"
  * program under test.
  *
  * @category errors
- * @since 0.1.0
  */
 export class HistoryMisuse extends Error {
   override readonly name = "HistoryMisuse"
@@ -18,7 +17,6 @@ export class HistoryMisuse extends Error {
  * `info`. Until then, the outcome is unknown, as after `lost`, and the client cannot begin another operation.
  *
  * @category models
- * @since 0.1.0
  */
 export interface Call<Output> {
   /** Records the operation's result. */
@@ -41,7 +39,6 @@ interface MutableOperation<Input, Output> extends Operation<Input, Output> {
  * however coarse the clock of the simulation is. Each client does one operation at a time.
  *
  * @category models
- * @since 0.1.0
  */
 export class History<Input, Output> {
   private readonly recordedOperations = new Set<MutableOperation<Input, Output>>()

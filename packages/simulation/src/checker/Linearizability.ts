@@ -11,7 +11,7 @@
  * The model (`Model.ts`) defines which results are correct. The checker is designed for up to about 2,000
  * operations per partition and 10 concurrent clients.
  */
-import { checker, number } from "@distri/core/Options"
+import { checker, number } from "@distri/rpc/base/Options"
 import { validateHistory } from "./validateHistory.ts"
 import { impossible, type Model } from "./Model.ts"
 import type { Operation } from "./Operation.ts"
@@ -20,10 +20,7 @@ import { isIndeterminate, Search } from "./Search.ts"
 
 export { describe, type LinearizationStep, type Report } from "./Report.ts"
 
-/**
- * @category configuration
- * @since 0.1.0
- */
+/** @category configuration */
 export interface Options {
   /**
    * Calls of `model.step` per partition after which the result is `Unknown`. Default 10,000,000, which takes
@@ -39,7 +36,6 @@ const checkOptions = checker<Options>("Linearizability.check", { maxSteps: numbe
  * step budget runs out, returns `Unknown`.
  *
  * @category constructors
- * @since 0.1.0
  */
 export const check = <State, Input, Output>(
   model: Model<State, Input, Output>,

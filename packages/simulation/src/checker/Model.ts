@@ -10,7 +10,6 @@ import type { Operation } from "./Operation.ts"
  * The result that the caller received. It is wrapped so that `undefined` is a valid result.
  *
  * @category models
- * @since 0.1.0
  */
 export interface Outcome<Output> {
   readonly value: Output
@@ -20,7 +19,6 @@ export interface Outcome<Output> {
  * Returned by `Model.step` when the observed outcome cannot occur in the given state.
  *
  * @category models
- * @since 0.1.0
  */
 export const impossible: unique symbol = Symbol("impossible")
 
@@ -29,7 +27,6 @@ export const impossible: unique symbol = Symbol("impossible")
  * deterministic; states are never changed in place.
  *
  * @category models
- * @since 0.1.0
  */
 export interface Model<State, Input, Output> {
   /**

@@ -12,7 +12,6 @@ import type { Outcome } from "./Model.ts"
  * returns instead.
  *
  * @category models
- * @since 0.1.0
  */
 export interface Operation<Input, Output> {
   /** A client runs one operation at a time: it calls again only after a return, or after giving up. */

@@ -6,7 +6,6 @@ import type { Operation } from "./Operation.ts"
  * An operation in the order that the checker found, and the state of the model after it.
  *
  * @category models
- * @since 0.1.0
  */
 export interface LinearizationStep<State, Input, Output> {
   readonly operation: Operation<Input, Output>
@@ -25,7 +24,6 @@ export interface LinearizationStep<State, Input, Output> {
  * - `Refused`: the history is malformed, as `problem` describes.
  *
  * @category models
- * @since 0.1.0
  */
 export type Report<State, Input, Output> =
   | { readonly _tag: "Linearizable"; readonly steps: number }
@@ -66,7 +64,6 @@ const shorten = (line: string): string =>
  * Formats a report: the verdict, and the operations and states that explain it.
  *
  * @category models
- * @since 0.1.0
  */
 export const describe = <State, Input, Output>(
   model: Model<State, Input, Output>,

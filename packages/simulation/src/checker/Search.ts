@@ -12,7 +12,7 @@
  * only where omitting or postponing it would change the result of the next operation. All other operations
  * are required.
  */
-import { errorOf, slipOf } from "@distri/core/Verdict"
+import { errorOf, slipOf } from "@distri/rpc/base/Verdict"
 import { impossible, type Model } from "./Model.ts"
 import type { Operation } from "./Operation.ts"
 import { Timeline } from "./Timeline.ts"

@@ -13,20 +13,19 @@
  * An engine may insert internal entries anywhere. The tests check the contents only of the entries that
  * `append` adds.
  */
-import type { Engine, ContractTest } from "./ContractTest.ts"
+import type { Engine, ContractTest } from "./protocol/ContractTest.ts"
 import { appendTests } from "./suites/appending.ts"
 import { lifecycleTests } from "./suites/lifecycle.ts"
 import { readTests } from "./suites/reading.ts"
 import { snapshotTests } from "./suites/snapshots.ts"
 import { compactionTests } from "./suites/compaction.ts"
 
-export type { Engine, ContractTest, Limits, Subject } from "./ContractTest.ts"
+export type { Engine, ContractTest, Limits, Subject } from "./protocol/ContractTest.ts"
 
 /**
  * Returns all contract tests for `engine`.
  *
  * @category constructors
- * @since 0.1.0
  */
 export const tests = <R>(engine: Engine<R>): ReadonlyArray<ContractTest<R>> => [
   ...appendTests(engine),

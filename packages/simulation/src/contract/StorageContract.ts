@@ -1,10 +1,10 @@
 /** The tests that every implementation of `Storage` must pass. Give each of them an empty storage. */
-import { Storage } from "@distri/core/storage/Storage"
+import { Storage } from "@distri/database/protocol/storage/Storage"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Stream from "effect/Stream"
-import { assert, assertEqual, type ContractTest, contractTest } from "./ContractTest.ts"
+import { assert, assertEqual, type ContractTest, contractTest } from "./protocol/ContractTest.ts"
 
 const mebibyte = 1024 * 1024
 

@@ -12,9 +12,9 @@
  *
  * The tests expect the framing of `FramedSocket`, and listen on loopback addresses.
  */
-import type { Transport } from "@distri/core/transport/Transport"
+import type { Transport } from "@distri/rpc/transport/Transport"
 import * as Layer from "effect/Layer"
-import type { ContractTest } from "./ContractTest.ts"
+import type { ContractTest } from "./protocol/ContractTest.ts"
 import { addresses } from "./transport/addresses.ts"
 import { consuming, receivingByConsume, withoutConsume } from "./transport/consuming.ts"
 import { ends } from "./transport/ends.ts"
@@ -48,7 +48,6 @@ const bothWays = (title: string, suite: (test: Test) => void) => [
  * All contract tests.
  *
  * @category constants
- * @since 0.1.0
  */
 export const tests: ReadonlyArray<TransportTest> = [
   ...bothWays("frames", frames),

@@ -1,5 +1,5 @@
 /** Hooks that inject delays and failures into the operations of a simulated disk. */
-import { type Disk, DiskFailed, type DiskFile } from "@distri/core/log/storage/Disk"
+import { type Disk, DiskFailed, type DiskFile } from "@distri/log/storage/Disk"
 import * as Effect from "effect/Effect"
 import type { ProcessLifetime } from "./DiskImage.ts"
 
@@ -7,7 +7,6 @@ import type { ProcessLifetime } from "./DiskImage.ts"
  * The name of a disk or file operation.
  *
  * @category models
- * @since 0.1.0
  */
 export type DiskOperation = keyof Disk["Service"] | keyof DiskFile
 
@@ -15,7 +14,6 @@ export type DiskOperation = keyof Disk["Service"] | keyof DiskFile
  * Callbacks that delay or fail the disk operations of one process.
  *
  * @category models
- * @since 0.1.0
  */
 export interface DiskHooks {
   /**

@@ -19,7 +19,6 @@ export interface ProcessLifetime {
  * The contents of a simulated disk, initially empty. `capacityBytes` may change at any time.
  *
  * @category models
- * @since 0.1.0
  */
 export class DiskImage {
   /** The limit on the total size of all files. */

@@ -7,7 +7,7 @@
  * Abandon the fibers of an ended process instead of interrupting them: their finalizers would wait forever
  * for the disk.
  */
-import type { Disk, DiskFailed } from "@distri/core/log/storage/Disk"
+import type { Disk, DiskFailed } from "@distri/log/storage/Disk"
 import * as Effect from "effect/Effect"
 import { runWithHooks, type DiskHooks, type DiskOperation, failOperation } from "./DiskHooks.ts"
 import type { DiskImage } from "./DiskImage.ts"
@@ -20,7 +20,6 @@ import { parentOf } from "./DirectoryEntries.ts"
  * `image.crash()` or `image.lose()`, no pending or new operation completes (SIM3).
  *
  * @category constructors
- * @since 0.1.0
  */
 export const make = (image: DiskImage, hooks: DiskHooks = {}): Disk["Service"] => {
   const simProcess = { image, hooks, lifetime: image.begin() }

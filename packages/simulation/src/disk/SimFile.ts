@@ -6,7 +6,7 @@
  * The file is sparse at its end: the zeros with which the log preallocates a segment take neither time nor
  * memory (SIM20).
  */
-import { zeros } from "@distri/core/log/storage/WriteAheadLog"
+import { zeros } from "@distri/log/storage/WriteAheadLog"
 import type { Random } from "../random/Random.ts"
 
 /** The unit of atomic writes. */

@@ -1,5 +1,5 @@
 /** Implements `DiskFile`, the handle of an open file, on a simulated disk. */
-import type { DiskFile } from "@distri/core/log/storage/Disk"
+import type { DiskFile } from "@distri/log/storage/Disk"
 import * as Effect from "effect/Effect"
 import { runWithHooks, type DiskHooks, failOperation } from "./DiskHooks.ts"
 import type { DiskImage, ProcessLifetime } from "./DiskImage.ts"

@@ -1,9 +1,6 @@
 /** Limits on the cost of a simulated run. Beyond one, the run fails with `BudgetExceeded` or `Livelock`. */
 
-/**
- * @category configuration
- * @since 0.1.0
- */
+/** @category configuration */
 export interface Budget {
   /** How many events (scheduler tasks and timers) the whole run may execute. Default 10,000,000. */
   readonly eventsMax: number

@@ -12,15 +12,14 @@
  * scheduler (`SimProcess.ts`). The position in the ready queue is a field, so that a nested drain continues
  * from there and runs no task twice.
  */
-import { InProcessThread } from "@distri/core/threads/InProcessThread"
+import { InProcessThread } from "@distri/rpc/threads/InProcessThread"
 import type * as Fiber from "effect/Fiber"
 import type { Random } from "../random/Random.ts"
 import type { Budget } from "./Budget.ts"
 import { EventHash } from "./EventHash.ts"
 import { fiberName } from "./fiberName.ts"
-import { serviceIn } from "./native/advice.ts"
-import type { NativeWork } from "./native/NativeWork.ts"
-import type { Internet } from "./platform/fetch.ts"
+import { serviceIn } from "./advice.ts"
+import type { NativeWork } from "./NativeWork.ts"
 import type { SimProcess } from "./SimProcess.ts"
 import { type Timer, TimerHeap } from "./TimerHeap.ts"
 
@@ -98,7 +97,15 @@ export class SimKernel {
   holdThreadTask: ((release: () => void) => boolean) | undefined = undefined
   /** See `OnNativeWait`. */
   onNativeWait: ((names: string) => void) | undefined = undefined
-  internet: Internet | undefined = undefined
+  internet:
+    | {
+        readonly onFetch: unknown
+        fetch(
+          caller: SimProcess,
+          args: [input: string | URL | Request, init?: RequestInit | undefined]
+        ): Promise<Response>
+      }
+    | undefined = undefined
   /** See `OnAdvance`. */
   onAdvance: ((nowMs: number, eventCount: number) => void) | undefined = undefined
   /** See `OnChecked`. */

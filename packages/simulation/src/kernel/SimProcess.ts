@@ -13,8 +13,8 @@
  * A crash is not an interrupt: no finalizer runs, and nothing is flushed or sent (SIM3). The running fiber
  * continues until it suspends, so simulated I/O must check `isAlive`.
  */
-import { CurrentDenyList, DenyList } from "@distri/core/rpc/DenyList"
-import { Removals } from "@distri/core/rpc/Instruments"
+import { CurrentDenyList, DenyList } from "@distri/rpc/request/DenyList"
+import { Removals } from "@distri/rpc/wire/Instruments"
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"

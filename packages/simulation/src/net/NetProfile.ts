@@ -4,10 +4,7 @@
  */
 import type { Random } from "../random/Random.ts"
 
-/**
- * @category models
- * @since 0.1.0
- */
+/** @category models */
 export interface NetProfile {
   /** Packet latency is uniform between `delayMinMs` and `delayMaxMs`. */
   readonly delayMinMs: number

@@ -2,7 +2,7 @@
  * The network of a run: hosts, links, listeners and connections. Every packet is a timer of `SimKernel`. The
  * network fails only through injected faults (SIM5).
  */
-import type * as Address from "@distri/core/transport/Address"
+import type * as Address from "@distri/rpc/transport/Address"
 import type { SimKernel } from "../kernel/SimKernel.ts"
 import { SimProcess } from "../kernel/SimProcess.ts"
 import type { Host } from "./Host.ts"

@@ -2,8 +2,8 @@
  * Simulates the TCP handshake: one packet in each direction. Without a reply, the SYN is resent up to five
  * times. A running machine without a listener refuses the connection; a powered-off machine does not reply.
  */
-import * as Address from "@distri/core/transport/Address"
-import { DialFailed } from "@distri/core/transport/Transport"
+import * as Address from "@distri/rpc/transport/Address"
+import { DialFailed } from "@distri/rpc/transport/Transport"
 import * as Effect from "effect/Effect"
 import type * as Socket from "effect/socket/Socket"
 import type { Endpoint, SimConnection } from "./SimConnection.ts"

@@ -16,12 +16,12 @@
  * process of the run therefore needs `layerNode`, `layer` or `layerKeys`. A peer's keys are derived from its
  * name.
  */
-import { Client } from "@distri/core/client/Client"
-import * as Options from "@distri/core/Options"
-import type { Disk } from "@distri/core/log/storage/Disk"
+import { Client } from "@distri/core/Client"
+import * as Options from "@distri/rpc/base/Options"
+import type { Disk } from "@distri/log/storage/Disk"
 import { cardOf } from "@distri/core/peer/Grant"
 import type { PeerOptions } from "@distri/core/peer/Operations"
-import { Peer, type PeerStartError } from "@distri/core/peer/Peer"
+import { Peer, type PeerStartError } from "@distri/core/Peer"
 import {
   CloudKeys,
   type Cryptography,
@@ -29,14 +29,14 @@ import {
   PeerTransport
 } from "@distri/core/peer/PeerPlatform"
 import { signerOf } from "@distri/core/peer/Signed"
-import type { Proof } from "@distri/core/transport/Proof"
+import type { Proof } from "@distri/rpc/transport/Proof"
 import {
   type Connection,
   ConnectionLost,
   DialFailed,
   Transport
-} from "@distri/core/transport/Transport"
-import type { MiddlewareOf } from "@distri/core/rpc/Service"
+} from "@distri/rpc/transport/Transport"
+import type { MiddlewareOf } from "@distri/rpc/service/Service"
 import * as Context from "effect/Context"
 import type { SecureRandom } from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
@@ -56,7 +56,6 @@ const deriveSecret = (text: string) => Redacted.make(new Uint8Array(hash("sha256
  * Provides the transport, keys and cryptography of a CloudNode. All nodes share one fixed secret key.
  *
  * @category layers
- * @since 0.1.0
  */
 export const layerNode: Layer.Layer<TransportAndCryptography, never, Transport | SecureRandom> =
   Layer.mergeAll(
@@ -79,7 +78,6 @@ export const layerNode: Layer.Layer<TransportAndCryptography, never, Transport |
  * Provides the transport, keys and cryptography of the peer `name`, for `Client.layer` and `Peer.layer`.
  *
  * @category layers
- * @since 0.1.0
  */
 export const layerKeys = (
   name: string,
@@ -116,7 +114,6 @@ export const layerKeys = (
  * Provides the peer `name` and its `Client`. Building the layer again on the same machine restarts that peer.
  *
  * @category layers
- * @since 0.1.0
  */
 export const layer = <Rpcs extends Rpc.Any = never>(
   options: Pick<PeerOptions, "direct"> & {

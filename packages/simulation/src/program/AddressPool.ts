@@ -3,7 +3,7 @@
  * twice as many addresses as nodes, so that the `move` fault (`Fault.ts`), which restarts nodes at other
  * addresses, finds free ones.
  */
-import { type Address, parse } from "@distri/core/transport/Address"
+import { type Address, parse } from "@distri/rpc/transport/Address"
 import * as Result from "effect/Result"
 import type { Host } from "../net/Host.ts"
 import type { SimNet } from "../net/SimNet.ts"

@@ -13,7 +13,6 @@ import type { Operation } from "../checker/Operation.ts"
  * A node's state as `Program.digest` summarizes it, or the reason why none is available.
  *
  * @category models
- * @since 0.1.0
  */
 export type Digest = Result.Result<string, string>
 
@@ -21,7 +20,6 @@ export type Digest = Result.Result<string, string>
  * A run as its checks see it.
  *
  * @category models
- * @since 0.1.0
  */
 export interface World<Input, Output> {
   /** Simulated milliseconds since the start. */
@@ -43,10 +41,7 @@ export interface World<Input, Output> {
   readonly running: () => ReadonlyMap<string, Context.Context<any>>
 }
 
-/**
- * @category models
- * @since 0.1.0
- */
+/** @category models */
 export interface Check<in Input, in Output> {
   /** The name in reports. Shrinking treats failures with the same name as the same failure. */
   readonly rule: string
@@ -61,7 +56,6 @@ export interface Check<in Input, in Output> {
  * node finishes building its layer.
  *
  * @category checks
- * @since 0.1.0
  */
 export const noStalls: Check<unknown, unknown> = {
   rule: "Stalled",
@@ -72,7 +66,6 @@ export const noStalls: Check<unknown, unknown> = {
  * Checks that no program logs at level Error or Fatal.
  *
  * @category checks
- * @since 0.1.0
  */
 export const noErrors: Check<unknown, unknown> = {
   rule: "ErrorLogged",
@@ -84,7 +77,6 @@ export const noErrors: Check<unknown, unknown> = {
  * Checks that the clients' recorded operations are linearizable with respect to `model`.
  *
  * @category checks
- * @since 0.1.0
  */
 export const linearizable = <State, Input, Output>(
   model: Model<State, Input, Output>,
@@ -101,7 +93,6 @@ export const linearizable = <State, Input, Output>(
  * Checks that the program's `digest` returns the same value on all nodes at the end.
  *
  * @category checks
- * @since 0.1.0
  */
 export const stateMachinesAgree: Check<unknown, unknown> = {
   rule: "StateMachinesAgree",
@@ -124,7 +115,6 @@ export const stateMachinesAgree: Check<unknown, unknown> = {
  * Defines a custom check. By default it runs every 100 simulated ms and at the end.
  *
  * @category checks
- * @since 0.1.0
  */
 export const invariant = <Input, Output>(
   rule: string,

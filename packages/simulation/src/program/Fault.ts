@@ -24,7 +24,6 @@ const periodFields = { ...startField, forMs: Milliseconds }
  * - `ring`: `nodes` form a ring in list order: among them, only neighbours reach each other.
  *
  * @category schemas
- * @since 0.1.0
  */
 export const Partition = Schema.Struct({
   kind: Schema.Literal("partition"),
@@ -40,7 +39,6 @@ export type Partition = typeof Partition.Type
  * bandwidth.
  *
  * @category schemas
- * @since 0.1.0
  */
 export const SlowLink = Schema.Struct({
   kind: Schema.Literal("slowLink"),
@@ -57,7 +55,6 @@ export type SlowLink = typeof SlowLink.Type
  * Delays packets on every link by up to `extraMs`.
  *
  * @category schemas
- * @since 0.1.0
  */
 export const Storm = Schema.Struct({
   kind: Schema.Literal("storm"),
@@ -72,7 +69,6 @@ export type Storm = typeof Storm.Type
  * only `from` sees the reset; `to` notices only if it sends.
  *
  * @category schemas
- * @since 0.1.0
  */
 export const Reset = Schema.Struct({
   kind: Schema.Literal("reset"),
@@ -92,7 +88,6 @@ export type Reset = typeof Reset.Type
  * - `losesDisk`: the node restarts with an empty disk.
  *
  * @category schemas
- * @since 0.1.0
  */
 export const Crash = Schema.Struct({
   kind: Schema.Literal("crash"),
@@ -110,7 +105,6 @@ export type Crash = typeof Crash.Type
  * Shuts the process down gracefully, as SIGTERM does, and restarts it `downMs` later.
  *
  * @category schemas
- * @since 0.1.0
  */
 export const Restart = Schema.Struct({
   kind: Schema.Literal("restart"),
@@ -129,7 +123,6 @@ export type Restart = typeof Restart.Type
  * - `isKilled`: the machines lose power. Otherwise the nodes shut down gracefully.
  *
  * @category schemas
- * @since 0.1.0
  */
 export const Move = Schema.Struct({
   kind: Schema.Literal("move"),
@@ -146,7 +139,6 @@ export type Move = typeof Move.Type
  * Suspends the process, as SIGSTOP does.
  *
  * @category schemas
- * @since 0.1.0
  */
 export const Pause = Schema.Struct({
   kind: Schema.Literal("pause"),
@@ -160,7 +152,6 @@ export type Pause = typeof Pause.Type
  * Shifts the wall clock of a machine permanently.
  *
  * @category schemas
- * @since 0.1.0
  */
 export const ClockJump = Schema.Struct({
   kind: Schema.Literal("clockJump"),
@@ -200,7 +191,7 @@ export const SlowLookups = Schema.Struct({
 /** @category models */
 export type SlowLookups = typeof SlowLookups.Type
 
-/** @category schemas @since 0.1.0 */
+/** @category schemas */
 export const Fault = Schema.Union([
   Partition,
   SlowLink,

@@ -11,7 +11,6 @@ import { type Fault, isTermination } from "./Fault.ts"
  * does not promise to survive is skipped, unless `Program.canLose` decides.
  *
  * @category configuration
- * @since 0.1.0
  */
 export interface FaultPlan {
   /**

@@ -1,8 +1,8 @@
 /** A simulated machine that starts, pauses, crashes and restarts the process of one node or client. */
-import { Load } from "@distri/core/rpc/Load"
+import { Load } from "@distri/rpc/base/Load"
 import { Simulator } from "@distri/core/cloud/Simulator"
-import type { MemoryBucket } from "@distri/core/storage/MemoryBucket"
-import { StandIn } from "@distri/core/storage/Storage"
+import type { MemoryBucket } from "@distri/database/protocol/storage/MemoryBucket"
+import { StandIn } from "@distri/database/protocol/storage/Storage"
 import * as Context from "effect/Context"
 import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"

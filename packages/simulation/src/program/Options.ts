@@ -10,11 +10,9 @@ import { drawFaults, type FaultPlan } from "./FaultPlan.ts"
 import { Random } from "../random/Random.ts"
 import { findInPlan, findInRun } from "./optionNames.ts"
 import type { Hardware, Program } from "./Program.ts"
+import type { ReplayCommand } from "./describe.ts"
 
-/**
- * @category models
- * @since 0.1.0
- */
+/** @category models */
 export interface Options<in out Input, in out Output, Extra = never> extends Program<
   Input,
   Output,
@@ -61,7 +59,6 @@ export interface AnyOptions extends Omit<Options<any, any, any>, "hardware"> {
  * The options are invalid, so nothing was run.
  *
  * @category errors
- * @since 0.1.0
  */
 export class InvalidRun extends Schema.TaggedError<InvalidRun>()("InvalidRun", {
   problem: Schema.String
@@ -160,4 +157,20 @@ export const validateFaults = (
       return `${label}: ${decoded.success.node} is a client, and only the disks of nodes fill up`
   }
   return undefined
+}
+
+/** @category models */
+export interface SearchOptions<in out Input, in out Output, Extra = never> extends Omit<
+  Options<Input, Output, Extra>,
+  "seed"
+> {
+  /**
+   * The seeds to run, in order. To reproduce a failure, the environment variables `SEED` and `INTERLEAVE`
+   * override `seeds` and `interleave`, the seed of the scheduler.
+   */
+  readonly seeds: ReadonlyArray<number>
+  /** The maximum number of runs spent on shrinking a failure. Default 100. */
+  readonly shrinkRunsMax?: number
+  /** Formats the command that reproduces a failure. Default: `SEED=... INTERLEAVE=... npx vitest run`. */
+  readonly replayCommand?: ReplayCommand
 }

@@ -2,8 +2,8 @@
  * Describes the program under test: the user's nodes and clients. They are ordinary programs, and need no
  * change if they take time, randomness and I/O from Effect.
  */
-import type { Load } from "@distri/core/rpc/Load"
-import type { Transport } from "@distri/core/transport/Transport"
+import type { Load } from "@distri/rpc/base/Load"
+import type { Transport } from "@distri/rpc/transport/Transport"
 import type * as Context from "effect/Context"
 import type * as SecureRandom from "effect/crypto/SecureRandom"
 import type * as Effect from "effect/Effect"
@@ -17,7 +17,6 @@ import type { Random } from "../random/Random.ts"
  * loggers.
  *
  * @category services
- * @since 0.1.0
  */
 export type Services = Transport | Load | SecureRandom.SecureRandom
 
@@ -25,7 +24,6 @@ export type Services = Transport | Load | SecureRandom.SecureRandom
  * Passed to `Program.node` each time a node starts or restarts.
  *
  * @category models
- * @since 0.1.0
  */
 export interface SimNode {
   /** n1, n2, ... */
@@ -38,10 +36,7 @@ export interface SimNode {
   readonly life: number
 }
 
-/**
- * @category models
- * @since 0.1.0
- */
+/** @category models */
 export interface SimClient<in out Input, in out Output> {
   /** c1, c2, ... */
   readonly name: string
@@ -72,7 +67,6 @@ export interface SimClient<in out Input, in out Output> {
  * Additional devices of a machine, such as a disk. They outlive the machine's processes.
  *
  * @category models
- * @since 0.1.0
  */
 export interface Hardware<Extra> {
   /** Provides the services at each start of the process. `life` counts the starts from 1. */
@@ -86,10 +80,7 @@ export interface Hardware<Extra> {
   readonly setFull?: (isFull: boolean) => void
 }
 
-/**
- * @category models
- * @since 0.1.0
- */
+/** @category models */
 export interface Program<in out Input, in out Output, Extra = never> {
   /** The layer of a node, which runs until it is stopped or crashed. If the layer fails, the run fails. */
   readonly node: (node: SimNode) => Layer.Layer<never, unknown, Services | Extra>

@@ -6,7 +6,6 @@ import type { Fault } from "./Fault.ts"
  * `rule` names the failed check, or a built-in failure such as "Livelock".
  *
  * @category models
- * @since 0.1.0
  */
 export interface Violation {
   readonly rule: string
@@ -15,10 +14,7 @@ export interface Violation {
   readonly atMs: number
 }
 
-/**
- * @category models
- * @since 0.1.0
- */
+/** @category models */
 export interface Report<Input = unknown, Output = unknown> {
   readonly seed: number
   /** The seed that chose the order of ready fibers and timers. */

@@ -10,11 +10,11 @@
  * In the liveness phase the nodes recover without faults. `Program.ts` explains `verify` and the digests. A
  * run depends only on its options (SIM1). The real clock is read only to enforce `Budget.realMs`.
  */
-import { makeWarnOnce } from "@distri/core/Options"
-import * as Verdict from "@distri/core/Verdict"
+import { makeWarnOnce } from "@distri/rpc/base/Options"
+import * as Verdict from "@distri/rpc/base/Verdict"
 import * as Effect from "effect/Effect"
-import { drive } from "../kernel/drive.ts"
-import { threadsAdvice } from "../kernel/native/advice.ts"
+import { drive } from "../kernel/platform/drive.ts"
+import { threadsAdvice } from "../kernel/advice.ts"
 import type { Steps } from "../kernel/SimKernel.ts"
 import { Random } from "../random/Random.ts"
 import { type Check, noStalls, type World as WorldView } from "./Check.ts"

@@ -9,7 +9,6 @@ import { InvalidRun } from "./Options.ts"
  * A run reported a violation. `text` describes it, and how to reproduce it (see `Failure.text`).
  *
  * @category errors
- * @since 0.1.0
  */
 export class SimulationFailed extends Schema.TaggedError<SimulationFailed>()("SimulationFailed", {
   text: Schema.String

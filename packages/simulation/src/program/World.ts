@@ -2,8 +2,8 @@
  * Builds and holds the parts of one run: kernel (the event loop), network, machines, journal (the last
  * events, as text) and the recorder of the clients' calls.
  */
-import { MemoryBucket } from "@distri/core/storage/MemoryBucket"
-import { withDefaults } from "@distri/core/withDefaults"
+import { MemoryBucket } from "@distri/database/protocol/storage/MemoryBucket"
+import { withDefaults } from "@distri/rpc/base/withDefaults"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"

@@ -1,5 +1,5 @@
 /** Gives each machine a simulated disk that may lose unsynced data at a power loss. */
-import { Disk } from "@distri/core/log/storage/Disk"
+import { Disk } from "@distri/log/storage/Disk"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
@@ -21,7 +21,6 @@ const builtInSyncMaxMs = 10
  * numbers on every machine.
  *
  * @category constructors
- * @since 0.1.0
  */
 export const disks = (_name: string, random: Random, sharedRandom: Random): Hardware<Disk> => {
   const areDisksEqual = sharedRandom.chance(equalDisksChance)
@@ -32,7 +31,6 @@ export const disks = (_name: string, random: Random, sharedRandom: Random): Hard
  * Like `disks`, but with a fixed bound: on every machine, a sync takes up to `syncMaxMs`.
  *
  * @category constructors
- * @since 0.1.0
  */
 export const disksThatSyncWithin =
   (syncMaxMs: number) =>

@@ -7,11 +7,10 @@ import {
   list,
   nonNegative,
   type Table
-} from "@distri/core/Options"
+} from "@distri/rpc/base/Options"
 import { defaultBudget } from "../kernel/Budget.ts"
 import type { FaultPlan } from "./FaultPlan.ts"
-import type { AnyOptions } from "./Options.ts"
-import type { SearchOptions } from "./Sim.ts"
+import type { AnyOptions, SearchOptions } from "./Options.ts"
 
 type OfSearch = Omit<SearchOptions<unknown, unknown>, keyof AnyOptions>
 

@@ -2,7 +2,7 @@
  * Finds stalled nodes and clients (SIM2). A fiber that waits for something outside the simulation never
  * runs again: the kernel drops a task that arrives from there.
  */
-import { childrenOf } from "@distri/core/effectInternals"
+import { childrenOf } from "@distri/rpc/base/effectInternals"
 import type * as Fiber from "effect/Fiber"
 import { fiberName, unnamedFiber } from "../kernel/fiberName.ts"
 import type { Machine } from "./Machine.ts"

@@ -2,8 +2,8 @@
  * Decides whether a cloud promises to survive a crash, restart or move (SIM21); see `docs/concepts/consistency.md`. A
  * node that keeps its state may stop at any time. One that loses it needs a voter to spare.
  */
-import type { CloudNodeOptions } from "@distri/core/cloud/CloudNode"
 import * as Effect from "effect/Effect"
+import type { CloudNodeOptions } from "@distri/core/cloud/options/CloudNodeOptions"
 import { machinesOf, type Termination } from "./Fault.ts"
 import type { FaultPlan } from "./FaultPlan.ts"
 import type { Machine } from "./Machine.ts"

@@ -15,7 +15,7 @@ import { long } from "../../../harness/tags.ts"
 import { checkSeed } from "../../src/app/check.ts"
 import * as Coverage from "../../src/app/Coverage.ts"
 import { runScript } from "../../src/app/runScript.ts"
-import * as Sim from "../../src/program/Sim.ts"
+import * as Sim from "../../src/Sim.ts"
 import { Add, Carts, carts, itemsOf, Missing, Open, Peek, shop, Total, Touch } from "./shop.ts"
 
 /** Even seeds have one node, and no faults. */

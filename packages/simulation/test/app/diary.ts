@@ -12,7 +12,7 @@ import {
 import { date } from "@distri/store/value/Compare"
 import { Effect, Layer, Schema } from "effect"
 import { RpcGroup } from "effect/rpc"
-import type { Script } from "../../src/app/Script.ts"
+import type { Script } from "../../src/app/script/Script.ts"
 import { runScript } from "../../src/app/runScript.ts"
 
 const { String: Text, Struct } = Schema

@@ -2,7 +2,7 @@
 import { assert, it } from "@effect/vitest"
 import { drawSteps } from "../../src/app/drawSteps.ts"
 import { Memory } from "../../src/app/Memory.ts"
-import { callsOf } from "../../src/app/Script.ts"
+import { callsOf } from "../../src/app/script/Script.ts"
 import { Add, Open, Peek, Total, Touch } from "./shop.ts"
 
 const stepsOf = (seed: number, nodes: number) => {

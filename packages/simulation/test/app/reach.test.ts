@@ -9,7 +9,7 @@ import { withExamples } from "../../src/app/examples.ts"
 import { withActiveFlags, withPrivateFlags } from "../../src/app/flags.ts"
 import { Memory } from "../../src/app/Memory.ts"
 import { withOptionals } from "../../src/app/optionals.ts"
-import { callsOf, type Step } from "../../src/app/Script.ts"
+import { callsOf, type Step } from "../../src/app/script/Script.ts"
 import { Random } from "../../src/random/Random.ts"
 import { clinic, Refused, services, signUp } from "./clinic.ts"
 

@@ -7,7 +7,7 @@ import { withBugs } from "../../../harness/mutants/withBugs.ts"
 import { long } from "../../../harness/tags.ts"
 import { whileScrambled } from "../../src/app/inPlace.ts"
 import { runScript } from "../../src/app/runScript.ts"
-import * as Sim from "../../src/program/Sim.ts"
+import * as Sim from "../../src/Sim.ts"
 import { constants, diary, finding } from "./diary.ts"
 
 it.effect("[SIM45] passes a program that stores and returns its constants, and keeps them", () =>

@@ -1,7 +1,7 @@
 /** A storage with outages, and with a clock of its own. */
 import type { Storage } from "@distri/core"
-import { MemoryBucket } from "@distri/core/storage/MemoryBucket"
-import { StorageError } from "@distri/core/storage/StorageError"
+import { MemoryBucket } from "@distri/database/protocol/storage/MemoryBucket"
+import { StorageError } from "@distri/database/protocol/storage/StorageError"
 import { Clock, Effect, Stream } from "effect"
 import { epochMs } from "../../src/kernel/simClock.ts"
 import type { World } from "../../src/program/World.ts"

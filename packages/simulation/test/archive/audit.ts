@@ -2,16 +2,16 @@
 import { Backup, type Storage, type StorageStats } from "@distri/core"
 import { Effect, Result } from "effect"
 import assert from "node:assert/strict"
-import { replay, ReplayError } from "../../../core/src/database/node/Replay.ts"
-import * as Archive from "../../../core/src/storage/Archive.ts"
-import * as LogArchive from "../../../core/src/storage/pure/LogArchive.ts"
+import { replay, ReplayError } from "../../../features/src/backup/Replay.ts"
+import * as Archive from "../../../features/src/backup/Archive.ts"
+import * as LogArchive from "../../../features/src/backup/pure/LogArchive.ts"
 import {
   compare,
   find,
   historyOf,
   type Moment,
   otherHistories
-} from "../../../core/src/storage/pure/RestorePoints.ts"
+} from "../../../features/src/backup/pure/RestorePoints.ts"
 import type { Random } from "../../src/random/Random.ts"
 import { type Mark, type Timeline, writtenOf } from "./Timeline.ts"
 

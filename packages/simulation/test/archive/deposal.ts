@@ -7,9 +7,9 @@
  * 3. When a backup is due, the first upload of its new chain is slow, and a partition cuts n1 off from the other nodes.
  * 4. The partition ends, and n1 finishes the backup that it has begun. It may be paused before it deletes old ones.
  */
-import { StorageError } from "@distri/core/storage/StorageError"
+import { StorageError } from "@distri/database/protocol/storage/StorageError"
 import { Cron, Effect } from "effect"
-import { segmentsAmong } from "../../../core/src/storage/pure/ArchiveKeys.ts"
+import { segmentsAmong } from "../../../features/src/backup/pure/ArchiveKeys.ts"
 import { epochMs } from "../../src/kernel/simClock.ts"
 import type { Steps } from "../../src/kernel/SimKernel.ts"
 import type { World } from "../../src/program/World.ts"

@@ -1,12 +1,12 @@
 /** The nodes and the writer of the archive simulation. */
 import { Client, CloudNode, Collection, Database, db, Disk, Mutation, Storage } from "@distri/core"
-import { Extension } from "@distri/core/cloud/Extension"
+import { Extension } from "@distri/features/node/Extension"
 import type { State } from "@distri/store/state/State"
 import { Cause, Context, DateTime, Effect, Layer, Schema } from "effect"
 import { RpcGroup } from "effect/rpc"
-import { RenewalMs } from "../../../core/src/cloud/internal/storage/claim.ts"
-import { replaceFile } from "../../../core/src/log/storage/internal/dataFolder.ts"
-import type * as Sim from "../../src/program/Sim.ts"
+import { RenewalMs } from "../../../features/src/backup/claim.ts"
+import { replaceFile } from "../../../log/src/storage/dataFolder.ts"
+import type * as Sim from "../../src/Sim.ts"
 import type { Random } from "../../src/random/Random.ts"
 
 /** The node that compacts its log in a profile with `deposes`. */

@@ -13,7 +13,7 @@
 import { Client, CloudNode, StorageStats } from "@distri/core"
 import { Context, Effect, Schedule, Stream } from "effect"
 import assert from "node:assert/strict"
-import { ranges } from "../../../core/src/storage/pure/LogArchive.ts"
+import { ranges } from "../../../features/src/backup/pure/LogArchive.ts"
 import type { Steps } from "../../src/kernel/SimKernel.ts"
 import { drawFaults } from "../../src/program/FaultPlan.ts"
 import { type AnyOptions, machineNames } from "../../src/program/Options.ts"

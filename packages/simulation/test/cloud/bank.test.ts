@@ -1,7 +1,7 @@
 // @module-tag long
 import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
-import * as Sim from "../../src/program/Sim.ts"
+import * as Sim from "../../src/Sim.ts"
 import { bankOptions } from "./bank.ts"
 import { withBugs } from "../../../harness/mutants/withBugs.ts"
 

@@ -4,10 +4,10 @@
  * Each transaction is recorded as one operation, with what it read. The linearizability checker then looks for
  * a serial order of them that respects real time, which is strict serializability. It knows only `model`.
  */
-import { Client } from "@distri/core/client/Client"
-import * as Collection from "@distri/core/database/collection/Collection"
-import type { Transaction } from "@distri/core/database/collection/Transaction"
-import type { Disk } from "@distri/core/log/storage/Disk"
+import { Client } from "@distri/core/Client"
+import * as Collection from "@distri/database/collection/Collection"
+import type { Transaction } from "@distri/database/collection/Transaction"
+import type { Disk } from "@distri/log/storage/Disk"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
@@ -15,7 +15,7 @@ import * as Random from "effect/Random"
 import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
 import { impossible, type Model } from "../../src/checker/Model.ts"
-import * as Sim from "../../src/program/Sim.ts"
+import * as Sim from "../../src/Sim.ts"
 import { type CloudRun, cloudOptions } from "./cloud.ts"
 import * as Outcomes from "./outcomes.ts"
 

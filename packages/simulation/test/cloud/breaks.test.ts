@@ -2,7 +2,7 @@
 // @module-tag long
 import { assert, describe, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
-import * as Sim from "../../src/program/Sim.ts"
+import * as Sim from "../../src/Sim.ts"
 import type { Fault } from "../../src/program/Fault.ts"
 import { cloudOptionsWith } from "./broken.ts"
 import { cloudOptions } from "./cloud.ts"

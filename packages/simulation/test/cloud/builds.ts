@@ -3,7 +3,7 @@
  * meet a duplicate.
  */
 import { Client, Collection } from "@distri/core"
-import * as IndexBuilds from "@distri/core/database/collection/IndexBuilds"
+import * as IndexBuilds from "@distri/database/collection/IndexBuilds"
 import type { UserOperation } from "@distri/store/command/Command"
 import type { Collection as StoredCollection, Index } from "@distri/store/state/State"
 import * as Tree from "@distri/store/tree/Tree"

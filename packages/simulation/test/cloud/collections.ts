@@ -1,6 +1,6 @@
 /** The collections that the clients of a simulated cloud use. */
-import { Client } from "@distri/core/client/Client"
-import * as Collection from "@distri/core/database/collection/Collection"
+import { Client } from "@distri/core/Client"
+import * as Collection from "@distri/database/collection/Collection"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import { isExpected } from "./outcomes.ts"

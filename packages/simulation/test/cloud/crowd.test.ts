@@ -2,7 +2,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import type { FaultPlan } from "../../src/program/FaultPlan.ts"
-import * as Sim from "../../src/program/Sim.ts"
+import * as Sim from "../../src/Sim.ts"
 import { cloudOptions } from "./cloud.ts"
 import { makeCrowd } from "./crowd.ts"
 

@@ -1,8 +1,8 @@
 /**
  * A workload of many writers in one client. Their writes are batched, and each writer checks its own results.
  */
-import { Client } from "@distri/core/client/Client"
-import type { LogIndex } from "@distri/core/log/ReplicatedLog"
+import { Client } from "@distri/core/Client"
+import type { LogIndex } from "@distri/log/protocol/ReplicatedLog"
 import * as Effect from "effect/Effect"
 import * as Random from "effect/Random"
 import * as Schedule from "effect/Schedule"

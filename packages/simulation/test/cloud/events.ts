@@ -6,9 +6,9 @@
  * shows as a difference.
  */
 import { Client, CloudNode, Collection, Database, db, Mutation, Topic } from "@distri/core"
-import { ListConsumers } from "@distri/core/cloud/ConsumerServices"
-import { consumers as collection } from "@distri/core/functions/topics/storage"
-import type { Disk } from "@distri/core/log/storage/Disk"
+import { ListConsumers } from "@distri/features/topics/ConsumerServices"
+import { consumers as collection } from "@distri/features/topics/storage"
+import type { Disk } from "@distri/log/storage/Disk"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
@@ -19,7 +19,7 @@ import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
 import assert from "node:assert/strict"
 import { epochMs } from "../../src/kernel/simClock.ts"
-import * as Sim from "../../src/program/Sim.ts"
+import * as Sim from "../../src/Sim.ts"
 
 const Names = Schema.Array(Schema.String)
 

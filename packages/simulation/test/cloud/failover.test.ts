@@ -1,13 +1,13 @@
 /** Measures how long writes are unavailable after the leader's process is killed. */
 // @module-tag long
-import { Client } from "@distri/core/client/Client"
-import { CloudNode } from "@distri/core/cloud/CloudNode"
+import { Client } from "@distri/core/Client"
+import { CloudNode } from "@distri/core/CloudNode"
 import { assert, it } from "@effect/vitest"
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import type { Fault } from "../../src/program/Fault.ts"
-import * as Sim from "../../src/program/Sim.ts"
+import * as Sim from "../../src/Sim.ts"
 import { cloudOptions } from "./cloud.ts"
 import type { CloudClient } from "./workload.ts"
 

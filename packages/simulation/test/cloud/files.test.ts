@@ -1,10 +1,10 @@
 /** Files while nodes and the storage fail. `RUNS=300` tries that many seeds, from `SEED` on. */
 // @module-tag long
 import { Client, CloudNode, type StoredFile } from "@distri/core"
-import { StandIn } from "@distri/core/storage/Storage"
+import { StandIn } from "@distri/database/protocol/storage/Storage"
 import { assert, it } from "@effect/vitest"
 import { Array, DateTime, Effect, Layer, Random, Schedule, Stream } from "effect"
-import { KeepFreeMs } from "../../../core/src/database/node/internal/fileRecords.ts"
+import { KeepFreeMs } from "../../../database/src/node/files/fileRecords.ts"
 import {
   Albums,
   Api,
@@ -18,7 +18,7 @@ import {
   Send
 } from "../../../harness/albums.ts"
 import { tagged, tagsOfSeed } from "../../../harness/tags.ts"
-import * as Sim from "../../src/program/Sim.ts"
+import * as Sim from "../../src/Sim.ts"
 
 const { RUNS = 8, SEED = 1 } = process.env
 const keepMs = 6000

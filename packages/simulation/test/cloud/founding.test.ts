@@ -3,7 +3,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import type { Fault } from "../../src/program/Fault.ts"
-import * as Sim from "../../src/program/Sim.ts"
+import * as Sim from "../../src/Sim.ts"
 import { cloudOptions } from "./cloud.ts"
 
 describe("when the founder of an in-memory cloud crashes", () => {

@@ -1,14 +1,14 @@
 /** Tests a leader whose disk hangs while the node is otherwise healthy. */
 // @module-tag long
-import { Client } from "@distri/core/client/Client"
-import { Disk } from "@distri/core/log/storage/Disk"
+import { Client } from "@distri/core/Client"
+import { Disk } from "@distri/log/storage/Disk"
 import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Result from "effect/Result"
 import { DiskImage } from "../../src/disk/DiskImage.ts"
 import * as SimDisk from "../../src/disk/SimDisk.ts"
-import * as Sim from "../../src/program/Sim.ts"
+import * as Sim from "../../src/Sim.ts"
 import { cloudOptions } from "./cloud.ts"
 import type { CloudClient } from "./workload.ts"
 

@@ -1,11 +1,11 @@
 // @module-tag long
-import { Database } from "@distri/core/database/node/Database"
+import { Database } from "@distri/database/node/Database"
 import { assert, it } from "@effect/vitest"
 import * as Tree from "@distri/store/tree/Tree"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import { withBugs } from "../../../harness/mutants/withBugs.ts"
-import * as Sim from "../../src/program/Sim.ts"
+import * as Sim from "../../src/Sim.ts"
 import { cloudOptions } from "./cloud.ts"
 import { withFaultsInBuilds, withLanguage3 } from "./language3.ts"
 

@@ -6,9 +6,9 @@
  *
  * They begin at a time that the seed draws.
  */
-import { Client } from "@distri/core/client/Client"
-import { Database } from "@distri/core/database/node/Database"
-import type { Disk } from "@distri/core/log/storage/Disk"
+import { Client } from "@distri/core/Client"
+import { Database } from "@distri/database/node/Database"
+import type { Disk } from "@distri/log/storage/Disk"
 import type { State } from "@distri/store/state/State"
 import * as Tree from "@distri/store/tree/Tree"
 import * as Clock from "effect/Clock"
@@ -19,7 +19,7 @@ import * as EffectRandom from "effect/Random"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import { differenceOf, OnAdopted } from "../../../harness/adoption.ts"
 import { faultsOf } from "../../src/program/Options.ts"
-import * as Sim from "../../src/program/Sim.ts"
+import * as Sim from "../../src/Sim.ts"
 import { Random } from "../../src/random/Random.ts"
 import * as Builds from "./builds.ts"
 import { type CloudRun, foundedMs, nodeOf } from "./cloud.ts"

@@ -1,15 +1,15 @@
 /** A cloud with too many nodes for each to talk to every other. */
 // @module-tag long
 import { assert, it } from "@effect/vitest"
-import { Client } from "@distri/core/client/Client"
-import { CloudNode } from "@distri/core/cloud/CloudNode"
-import { StatsService } from "@distri/core/cloud/PublicServices"
-import { Transport } from "@distri/core/transport/Transport"
+import { Client } from "@distri/core/Client"
+import { CloudNode } from "@distri/core/CloudNode"
+import { StatsService } from "@distri/features/monitoring/PublicServices"
+import { Transport } from "@distri/rpc/transport/Transport"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Stream from "effect/Stream"
-import * as Sim from "../../src/program/Sim.ts"
+import * as Sim from "../../src/Sim.ts"
 
 it.effect("[LI21] [LI22] replicas know of each other through the leader, and the next one", () =>
   Effect.gen(function* () {

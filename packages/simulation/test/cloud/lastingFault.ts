@@ -5,7 +5,7 @@
 import type { Fault } from "../../src/program/Fault.ts"
 import type { FaultPlan } from "../../src/program/FaultPlan.ts"
 import { durationMs, faultsOf, machineNames } from "../../src/program/Options.ts"
-import type * as Sim from "../../src/program/Sim.ts"
+import type * as Sim from "../../src/Sim.ts"
 import { Random } from "../../src/random/Random.ts"
 import { progressWithinMs } from "./liveness.ts"
 

@@ -1,14 +1,14 @@
 /** A limit of 5 a minute, called at once through three nodes. `RUNS=300` tries that many seeds. */
 // @module-tag long
 import { Client, CloudNode, Service } from "@distri/core"
-import type { Address } from "@distri/core/transport/Address"
+import type { Address } from "@distri/rpc/transport/Address"
 import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Schema from "effect/Schema"
 import type { Fault } from "../../src/program/Fault.ts"
-import * as Sim from "../../src/program/Sim.ts"
+import * as Sim from "../../src/Sim.ts"
 
 const calls = 5
 class Login extends Service.make("Login", {

@@ -3,16 +3,16 @@
  * keeps one watch open. Neither may stand still while no fault touches that client and a majority of the
  * voters, whatever happens to the other nodes.
  */
-import { Client } from "@distri/core/client/Client"
-import { CloudNode } from "@distri/core/cloud/CloudNode"
-import * as Collection from "@distri/core/database/collection/Collection"
+import { Client } from "@distri/core/Client"
+import { CloudNode } from "@distri/core/CloudNode"
+import * as Collection from "@distri/database/collection/Collection"
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
-import * as Sim from "../../src/program/Sim.ts"
+import * as Sim from "../../src/Sim.ts"
 import { isExpected } from "./outcomes.ts"
 
 /** Covers the slowest recovery: a connection that died in silence is closed after 11 s, and dialled again. */

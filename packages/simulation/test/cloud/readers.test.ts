@@ -1,9 +1,9 @@
 // @module-tag long
-import { Client } from "@distri/core/client/Client"
+import { Client } from "@distri/core/Client"
 import { assert, describe, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
-import * as Sim from "../../src/program/Sim.ts"
+import * as Sim from "../../src/Sim.ts"
 import { cloudOptionsWith } from "./broken.ts"
 import { cloudOptions } from "./cloud.ts"
 import { create } from "./collections.ts"

@@ -8,7 +8,7 @@ import * as Option from "effect/Option"
 import * as Random from "effect/Random"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Schema from "effect/Schema"
-import * as Sim from "../../src/program/Sim.ts"
+import * as Sim from "../../src/Sim.ts"
 
 class Counts extends Collection.make("counts", {
   document: Schema.Struct({ _id: Schema.String, count: Schema.Int })

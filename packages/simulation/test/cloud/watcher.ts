@@ -2,8 +2,8 @@
  * Keeps a copy of the registers through a watch, and resumes from the last token after each disconnect. The
  * copy must end up equal to the stored documents, with no missed or repeated event (ST16).
  */
-import { Client } from "@distri/core/client/Client"
-import type { ChangeEvent, ResumeToken } from "@distri/core/database/protocol/Documents"
+import { Client } from "@distri/core/Client"
+import type { ChangeEvent, ResumeToken } from "@distri/database/protocol/Documents"
 import * as Effect from "effect/Effect"
 import * as Random from "effect/Random"
 import * as Stream from "effect/Stream"

@@ -1,11 +1,11 @@
 /** The workload of one client of a simulated cloud: one random operation per round. */
-import { Client } from "@distri/core/client/Client"
+import { Client } from "@distri/core/Client"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Random from "effect/Random"
 import * as Schedule from "effect/Schedule"
-import type * as Sim from "../../src/program/Sim.ts"
+import type * as Sim from "../../src/Sim.ts"
 import { Counters, Registers, Tokens } from "./collections.ts"
 import type { Input, Output } from "./model.ts"
 import { isExpected, isRefused } from "./outcomes.ts"

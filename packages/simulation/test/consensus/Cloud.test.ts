@@ -1,10 +1,10 @@
 import { assert, describe, it } from "@effect/vitest"
 import { defaults } from "@distri/raft/RaftConfig"
 import type { Heartbeat, Snap } from "@distri/raft/Message"
-import { Cloud } from "../../src/consensus/Cloud.ts"
-import type { Partition } from "../../src/consensus/Fault.ts"
-import { Journal } from "../../src/consensus/Journal.ts"
-import { drawProfile } from "../../src/consensus/Profile.ts"
+import { Cloud } from "./Cloud.ts"
+import type { Partition } from "./Fault.ts"
+import { Journal } from "./Journal.ts"
+import { drawProfile } from "./Profile.ts"
 
 const heartbeat: Heartbeat = {
   _tag: "Heartbeat",

@@ -3,8 +3,8 @@ import type { Entry } from "@distri/raft/Entry"
 import type { Batch } from "@distri/raft/Output"
 import { joining } from "@distri/raft/Restored"
 import * as fc from "fast-check"
-import { Disk } from "../../src/consensus/Disk.ts"
-import { emptySnapshotData } from "../../src/consensus/StateMachine.ts"
+import { Disk } from "./Disk.ts"
+import { emptySnapshotData } from "./StateMachine.ts"
 import { withBugs } from "../../../harness/mutants/withBugs.ts"
 
 const empty = joining
@@ -92,7 +92,7 @@ describe("Disk", () => {
 
   it("drops a torn batch, except with the bug acceptTornBatch", async () => {
     const torn = batch({ entries: [entry(1, 1), entry(2, 1)] })
-    const build = await withBugs(["acceptTornBatch"], () => import("../../src/consensus/Disk.ts"))
+    const build = await withBugs(["acceptTornBatch"], () => import("./Disk.ts"))
     const [sound, broken] = [disk(), disk(build.Disk)]
     for (const on of [sound, broken]) {
       on.write(torn)

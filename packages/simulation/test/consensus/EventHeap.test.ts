@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import * as fc from "fast-check"
-import { EventHeap } from "../../src/consensus/EventHeap.ts"
+import { EventHeap } from "./EventHeap.ts"
 
 describe("EventHeap", () => {
   it("orders tasks by time, then by insertion", () => {

@@ -13,16 +13,9 @@ import { defaults } from "@distri/raft/RaftConfig"
 import type { LogView, ProgressView, RaftView } from "@distri/raft/RaftView"
 import { joining } from "@distri/raft/Restored"
 import type { SnapshotMeta } from "@distri/raft/SnapshotMeta"
-import { encodeCommand } from "../../src/consensus/Command.ts"
-import type { Operation } from "../../src/consensus/History.ts"
-import type {
-  Check,
-  DiskView,
-  Invariant,
-  StateMachineView,
-  SimNode,
-  World
-} from "../../src/consensus/Invariant.ts"
+import { encodeCommand } from "./Command.ts"
+import type { Operation } from "./History.ts"
+import type { Check, DiskView, Invariant, StateMachineView, SimNode, World } from "./Invariant.ts"
 
 export const entry = (index: number, term: number, kind: Entry["kind"] = "noop"): Entry => ({
   index,

@@ -1,7 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import type { Message } from "@distri/raft/Message"
-import { stateMachineSafety } from "../../src/consensus/invariants/stateMachineSafety.ts"
-import { Journal } from "../../src/consensus/Journal.ts"
+import { stateMachineSafety } from "./invariants/stateMachineSafety.ts"
+import { Journal } from "./Journal.ts"
 import { entry, HandMade } from "./HandMade.ts"
 
 const app: Message = {

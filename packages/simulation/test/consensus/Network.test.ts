@@ -1,8 +1,8 @@
 import { assert, describe, it } from "@effect/vitest"
-import { EventHeap } from "../../src/consensus/EventHeap.ts"
-import type { Partition } from "../../src/consensus/Fault.ts"
-import { Network } from "../../src/consensus/Network.ts"
-import { drawProfile, type Profile } from "../../src/consensus/Profile.ts"
+import { EventHeap } from "./EventHeap.ts"
+import type { Partition } from "./Fault.ts"
+import { Network } from "./Network.ts"
+import { drawProfile, type Profile } from "./Profile.ts"
 
 const names = ["n1", "n2", "n3", "n4"]
 const quiet: Profile = {

@@ -1,9 +1,9 @@
 /** Tests the simulated node in whole runs, with custom invariants that check the simulator's own rules. */
 import { assert, describe, it } from "@effect/vitest"
-import type { Crash, CrashPoint, Fault } from "../../src/consensus/Fault.ts"
-import type { Invariant, WorldEvent } from "../../src/consensus/Invariant.ts"
-import type { RunOptions } from "../../src/consensus/Report.ts"
-import { run } from "../../src/consensus/Simulation.ts"
+import type { Crash, CrashPoint, Fault } from "./Fault.ts"
+import type { Invariant, WorldEvent } from "./Invariant.ts"
+import type { RunOptions } from "./Report.ts"
+import { run } from "./Simulation.ts"
 
 type Tag = WorldEvent["_tag"]
 

@@ -1,8 +1,8 @@
 // @module-tag long
 import { assert, describe, it } from "@effect/vitest"
-import { describeFailure } from "../../src/consensus/describe.ts"
-import { duels, isolations, type Schedule } from "../../src/consensus/Schedule.ts"
-import { run } from "../../src/consensus/Simulation.ts"
+import { describeFailure } from "./describe.ts"
+import { duels, isolations, type Schedule } from "./Schedule.ts"
+import { run } from "./Simulation.ts"
 
 const runs = Number(process.env["RUNS"] ?? 40)
 

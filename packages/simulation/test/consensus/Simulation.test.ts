@@ -4,12 +4,12 @@
  */
 import { execFileSync } from "node:child_process"
 import { assert, describe, it } from "@effect/vitest"
-import { describeFailure, replayCommand } from "../../src/consensus/describe.ts"
-import type { Fault } from "../../src/consensus/Fault.ts"
-import type { Invariant } from "../../src/consensus/Invariant.ts"
-import type { Report, RunOptions } from "../../src/consensus/Report.ts"
-import { swarm } from "../../src/consensus/Schedule.ts"
-import { faultsOf, run, runAndCheckDeterminism } from "../../src/consensus/Simulation.ts"
+import { describeFailure, replayCommand } from "./describe.ts"
+import type { Fault } from "./Fault.ts"
+import type { Invariant } from "./Invariant.ts"
+import type { Report, RunOptions } from "./Report.ts"
+import { swarm } from "./Schedule.ts"
+import { faultsOf, run, runAndCheckDeterminism } from "./Simulation.ts"
 import { addStats, describeStats, noStats, type Totals } from "../simulate/stats.ts"
 import { withBugs } from "../../../harness/mutants/withBugs.ts"
 
@@ -153,7 +153,7 @@ describe("Simulation", () => {
 
   it("[SIM9] reproduces a failure from its options, and prints the replay command", async () => {
     const bugs = ["acknowledgeBeforeCommit"] as const
-    const { run } = await withBugs(bugs, () => import("../../src/consensus/Simulation.ts"))
+    const { run } = await withBugs(bugs, () => import("./Simulation.ts"))
     const options: RunOptions = { seed: 1, nodes: 3 }
     const report = run(options)
     const text = describeFailure(options, report, undefined, bugs)
@@ -165,10 +165,7 @@ describe("Simulation", () => {
 
   it("shrinks a failure to the parts that it needs", async () => {
     const [{ run }, { shrinkRun }] = await withBugs(["acknowledgeBeforeCommit"], () =>
-      Promise.all([
-        import("../../src/consensus/Simulation.ts"),
-        import("../../src/consensus/shrinkRun.ts")
-      ])
+      Promise.all([import("./Simulation.ts"), import("./shrinkRun.ts")])
     )
     const options: RunOptions = { seed: 1, nodes: 7 }
     const found = run(options)
@@ -185,4 +182,4 @@ describe("Simulation", () => {
   })
 })
 
-const source = new URL("../../src/consensus/Simulation.ts", import.meta.url).href
+const source = new URL("Simulation.ts", import.meta.url).href

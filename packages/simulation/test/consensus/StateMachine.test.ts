@@ -1,8 +1,8 @@
 import { assert, describe, it } from "@effect/vitest"
 import type { Entry } from "@distri/raft/Entry"
-import { encodeCommand } from "../../src/consensus/Command.ts"
-import type { Operation } from "../../src/consensus/History.ts"
-import { emptySnapshotData, StateMachine } from "../../src/consensus/StateMachine.ts"
+import { encodeCommand } from "./Command.ts"
+import type { Operation } from "./History.ts"
+import { emptySnapshotData, StateMachine } from "./StateMachine.ts"
 
 const write = (index: number, fields: Partial<Operation>): Entry => ({
   index,

@@ -1,6 +1,6 @@
 // @module-tag long
 import { assert, describe, it } from "@effect/vitest"
-import { run } from "../../src/consensus/Simulation.ts"
+import { run } from "./Simulation.ts"
 import { builds, find, switches } from "./builds.ts"
 
 describe("builds with one rule broken", () => {

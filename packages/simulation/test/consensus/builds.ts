@@ -2,9 +2,9 @@
  * Lists the injected bugs and how each must be detected (SIM8): one of the listed rules must fail within the
  * seed budget. The first rule is the one that the bug targets; the others may detect the bug earlier.
  */
-import type { Report, RunOptions } from "../../src/consensus/Report.ts"
-import { duels, isolations, type Schedule, swarm } from "../../src/consensus/Schedule.ts"
-import { allInvariants } from "../../src/consensus/Simulation.ts"
+import type { Report, RunOptions } from "./Report.ts"
+import { duels, isolations, type Schedule, swarm } from "./Schedule.ts"
+import { allInvariants } from "./Simulation.ts"
 import { raftBugs, shellBugs } from "../../../harness/mutants/bugs.ts"
 import { withBugs } from "../../../harness/mutants/withBugs.ts"
 
@@ -62,7 +62,7 @@ export const isSwitch = (name: string): name is Switch => Object.hasOwn(rigBugs,
 
 /** Runs a simulation of the build with this bug. */
 export const runWith = async (name: Switch) =>
-  (await withBugs([name], () => import("../../src/consensus/Simulation.ts"))).run
+  (await withBugs([name], () => import("./Simulation.ts"))).run
 
 export interface Found {
   readonly options: RunOptions

@@ -1,6 +1,6 @@
 import { describe, it } from "@effect/vitest"
-import { Disk } from "@distri/core/log/storage/Disk"
-import * as DiskStorage from "@distri/core/log/storage/DiskStorage"
+import { Disk } from "@distri/log/storage/Disk"
+import * as DiskStorage from "@distri/log/storage/DiskStorage"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import { type Engine, tests } from "../../src/contract/ReplicatedLogContract.ts"

@@ -1,5 +1,5 @@
 import { describe, it } from "@effect/vitest"
-import { ClusterId, ReplicatedLog } from "@distri/core/log/ReplicatedLog"
+import { ClusterId, ReplicatedLog } from "@distri/log/protocol/ReplicatedLog"
 import * as SingleNodeLog from "../../../harness/log/SingleNodeLog.ts"
 import * as Context from "effect/Context"
 import * as SecureRandom from "effect/crypto/SecureRandom"

@@ -1,5 +1,5 @@
 /** Runs RaftLog for the contract tests. Nodes call each other directly, and time advances automatically. */
-import type { LogStorage } from "@distri/core/log/storage/LogStorage"
+import type { LogStorage } from "@distri/log/storage/LogStorage"
 import type * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
 import type * as Layer from "effect/Layer"

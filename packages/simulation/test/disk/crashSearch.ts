@@ -3,8 +3,8 @@
  * Raft would, and end at a random disk operation: by a power loss, a process crash or a failed sync. The next
  * process must find all acknowledged writes, and may also find the write that was in flight.
  */
-import { Disk } from "@distri/core/log/storage/Disk"
-import * as DiskStorage from "@distri/core/log/storage/DiskStorage"
+import { Disk } from "@distri/log/storage/Disk"
+import * as DiskStorage from "@distri/log/storage/DiskStorage"
 import { bootstrapState } from "@distri/raft/Restored"
 import { withVoters } from "@distri/raft/membership/Configuration"
 import * as SecureRandom from "effect/crypto/SecureRandom"

@@ -1,6 +1,6 @@
-import { Disk } from "@distri/core/log/storage/Disk"
-import * as DiskStorage from "@distri/core/log/storage/DiskStorage"
-import { LogDamaged } from "@distri/core/log/storage/StorageOpenError"
+import { Disk } from "@distri/log/storage/Disk"
+import * as DiskStorage from "@distri/log/storage/DiskStorage"
+import { LogDamaged } from "@distri/log/storage/StorageOpenError"
 import { assert, it } from "@effect/vitest"
 import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
@@ -105,7 +105,7 @@ long(it.effect)("[WA6] every flipped bit is either detected or harmless", () =>
 it.effect("[WA6] the search finds the build with damageSkipped", () =>
   Effect.gen(function* () {
     const broken = yield* Effect.promise(() =>
-      withBugs(["damageSkipped"], () => import("@distri/core/log/storage/DiskStorage"))
+      withBugs(["damageSkipped"], () => import("@distri/log/storage/DiskStorage"))
     )
     const exit = yield* Effect.exit(outcomes(100, broken))
     assert.include(String(exit), "AssertionError")

@@ -1,6 +1,6 @@
 /** Two machines and the network between them, for tests of network faults. */
-import * as Address from "@distri/core/transport/Address"
-import { type Connection, Transport } from "@distri/core/transport/Transport"
+import * as Address from "@distri/rpc/transport/Address"
+import { type Connection, Transport } from "@distri/rpc/transport/Transport"
 import * as Effect from "effect/Effect"
 import type * as Fiber from "effect/Fiber"
 import * as Context from "effect/Context"

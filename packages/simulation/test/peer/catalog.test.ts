@@ -1,6 +1,6 @@
 import { assert, it } from "@effect/vitest"
 import { Client, Database } from "@distri/core"
-import { Disk } from "@distri/core/log/storage/Disk"
+import { Disk } from "@distri/log/storage/Disk"
 import { ListPeers, Publish } from "@distri/core/peer/Protocol"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"

@@ -10,7 +10,7 @@ import {
 } from "@distri/core"
 import { PeerTransport } from "@distri/core/peer/PeerPlatform"
 import { AnswerPeer, ConnectPeer, FollowCalls } from "@distri/core/peer/Protocol"
-import { reject } from "@distri/core/rpc/Handshake"
+import { reject } from "@distri/rpc/wire/Handshake"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as RpcGroup from "effect/rpc/RpcGroup"

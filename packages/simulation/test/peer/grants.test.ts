@@ -7,7 +7,7 @@ import {
   UnknownOutcome,
   type Address
 } from "@distri/core"
-import { Disk } from "@distri/core/log/storage/Disk"
+import { Disk } from "@distri/log/storage/Disk"
 import { ChangeGrant, CreateGrant, TakeView } from "@distri/core/peer/Protocol"
 import * as Clock from "effect/Clock"
 import * as DateTime from "effect/DateTime"

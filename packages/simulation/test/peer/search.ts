@@ -3,7 +3,7 @@
  * results. `simulate cloud --peers` runs it.
  */
 import { Client, Database, type GrantId, type GrantStatus, Peer } from "@distri/core"
-import type { Disk } from "@distri/core/log/storage/Disk"
+import type { Disk } from "@distri/log/storage/Disk"
 import { TakeView } from "@distri/core/peer/Protocol"
 import * as Arr from "effect/Array"
 import * as Clock from "effect/Clock"
@@ -13,7 +13,7 @@ import * as Layer from "effect/Layer"
 import * as Random from "effect/Random"
 import * as Schedule from "effect/Schedule"
 import * as Stream from "effect/Stream"
-import { randomId } from "../../../core/src/peer/internal/bytes.ts"
+import { randomId } from "../../../core/src/peer/bytes.ts"
 import { Sim, SimPeer } from "../../src/index.ts"
 import { type CloudRun, cloudOptions } from "../cloud/cloud.ts"
 import { peerNode } from "./node.ts"

@@ -8,7 +8,7 @@ import {
   PeerLimits,
   type Service
 } from "@distri/core"
-import type { Disk } from "@distri/core/log/storage/Disk"
+import type { Disk } from "@distri/log/storage/Disk"
 import { PeerTransport } from "@distri/core/peer/PeerPlatform"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"

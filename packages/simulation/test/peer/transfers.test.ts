@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { type Connection, Envelope } from "@distri/core"
-import { Disk, type DiskFailed } from "@distri/core/log/storage/Disk"
+import { Disk, type DiskFailed } from "@distri/log/storage/Disk"
 import { FindGrant, ReadResource } from "@distri/core/peer/Protocol"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"

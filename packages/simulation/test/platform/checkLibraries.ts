@@ -1,7 +1,7 @@
 /** `node checkLibraries.ts [SEEDS]`: runs each seed of `libraries.ts` twice, and compares hashes and answers. */
 import { isDeepStrictEqual } from "node:util"
 import * as Effect from "effect/Effect"
-import * as Sim from "../../src/program/Sim.ts"
+import * as Sim from "../../src/Sim.ts"
 import { print } from "../simulate/progress.ts"
 import { options } from "./libraries.ts"
 

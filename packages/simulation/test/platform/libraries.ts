@@ -9,7 +9,7 @@ import * as Schema from "effect/Schema"
 import ky from "ky"
 import PQueue from "p-queue"
 import pRetry from "p-retry"
-import type * as Sim from "../../src/program/Sim.ts"
+import type * as Sim from "../../src/Sim.ts"
 
 class Quote extends Service.make("Quote", { payload: Schema.String, success: Schema.String }) {}
 

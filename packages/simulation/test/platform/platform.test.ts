@@ -5,7 +5,7 @@ import { assert, describe, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import { epochMs } from "../../src/kernel/simClock.ts"
-import * as Sim from "../../src/program/Sim.ts"
+import * as Sim from "../../src/Sim.ts"
 import * as Libraries from "./libraries.ts"
 
 type Changes = Partial<Sim.Options<unknown, unknown>>

@@ -8,7 +8,7 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import { long } from "../../../harness/tags.ts"
 import type { Fault } from "../../src/program/Fault.ts"
-import * as Sim from "../../src/program/Sim.ts"
+import * as Sim from "../../src/Sim.ts"
 import { type Input, node, options, type Output, type RegisterClient } from "./register.ts"
 
 const faults: Sim.FaultPlan = {

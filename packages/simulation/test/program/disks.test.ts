@@ -1,11 +1,11 @@
-import { CloudNode } from "@distri/core/cloud/CloudNode"
-import { zeros } from "@distri/core/log/storage/WriteAheadLog"
+import { CloudNode } from "@distri/core/CloudNode"
+import { zeros } from "@distri/log/storage/WriteAheadLog"
 import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import { long } from "../../../harness/tags.ts"
 import { SimFile } from "../../src/disk/SimFile.ts"
-import * as Sim from "../../src/program/Sim.ts"
+import * as Sim from "../../src/Sim.ts"
 import { Random } from "../../src/random/Random.ts"
 
 long(it.effect)("[SIM20] a node with data gets a disk", () =>

@@ -1,6 +1,6 @@
 /** Prints the hash of each seed in its arguments, so that a test can compare runs across processes. */
 import * as Effect from "effect/Effect"
-import * as Sim from "../../src/program/Sim.ts"
+import * as Sim from "../../src/Sim.ts"
 import { options } from "./register.ts"
 
 for (const seed of process.argv.slice(2).map(Number)) {

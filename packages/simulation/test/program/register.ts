@@ -1,11 +1,11 @@
 /** A small program to simulate: one node keeps a number, clients write and read it over the network. */
-import * as Address from "@distri/core/transport/Address"
-import { type Connection, Transport } from "@distri/core/transport/Transport"
+import * as Address from "@distri/rpc/transport/Address"
+import { type Connection, Transport } from "@distri/rpc/transport/Transport"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Random from "effect/Random"
 import { Register } from "../../src/checker/index.ts"
-import * as Sim from "../../src/program/Sim.ts"
+import * as Sim from "../../src/Sim.ts"
 
 export type Input = Register.Input<number>
 export type Output = Register.Output<number>

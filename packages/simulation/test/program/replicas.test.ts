@@ -1,13 +1,13 @@
 /** A run fails if a replica has differed, even if it has repaired itself. */
-import { CloudNode } from "@distri/core/cloud/CloudNode"
-import { Database } from "@distri/core/database/node/Database"
+import { CloudNode } from "@distri/core/CloudNode"
+import { Database } from "@distri/database/node/Database"
 import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import { type Damage, damages, Tasks, victim } from "../../../harness/damage.ts"
 import { long } from "../../../harness/tags.ts"
-import * as Sim from "../../src/program/Sim.ts"
+import * as Sim from "../../src/Sim.ts"
 
 const damageSoon = Effect.fnUntraced(function* (kind: Damage) {
   const { documents, host } = yield* Database

@@ -1,10 +1,10 @@
-import { CloudNode } from "@distri/core/cloud/CloudNode"
+import { CloudNode } from "@distri/core/CloudNode"
 import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Logger from "effect/Logger"
 import * as Layer from "effect/Layer"
 import * as RpcGroup from "effect/rpc/RpcGroup"
-import * as Sim from "../../src/program/Sim.ts"
+import * as Sim from "../../src/Sim.ts"
 
 /** The program's layer hides its node. */
 const cloud = (nodes: number, data?: string) => ({

@@ -1,8 +1,8 @@
 /** Clients and nodes whose schemas differ. */
 import { assert, it } from "@effect/vitest"
 import { type Client, Service, StatsService, VersionMismatch } from "@distri/core"
-import { compare } from "@distri/core/rpc/codec/Compatibility"
-import * as Shape from "@distri/core/rpc/codec/Shape"
+import { compare } from "@distri/rpc/codec/Compatibility"
+import * as Shape from "@distri/rpc/codec/Shape"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"

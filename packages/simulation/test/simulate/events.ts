@@ -1,7 +1,7 @@
 /** `simulate events`: simulates topics and their consumers (`cloud/events.ts`). */
 import { availableParallelism } from "node:os"
 import * as Effect from "effect/Effect"
-import * as Sim from "../../src/program/Sim.ts"
+import * as Sim from "../../src/Sim.ts"
 import { eventsOptions } from "../cloud/events.ts"
 import { parsed, wholeOf } from "../../../harness/commandLine.ts"
 import { print, progress } from "./progress.ts"

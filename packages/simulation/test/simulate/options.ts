@@ -1,10 +1,10 @@
 /** The command line options and help text of `simulate raft`. */
 import { readFileSync } from "node:fs"
 import { availableParallelism } from "node:os"
-import type { Fault } from "../../src/consensus/Fault.ts"
-import { validateFault, nodeNames } from "../../src/consensus/validateFault.ts"
-import type { RunOptions } from "../../src/consensus/Report.ts"
-import { isSchedule, schedules } from "../../src/consensus/Schedule.ts"
+import type { Fault } from "../consensus/Fault.ts"
+import { validateFault, nodeNames } from "../consensus/validateFault.ts"
+import type { RunOptions } from "../consensus/Report.ts"
+import { isSchedule, schedules } from "../consensus/Schedule.ts"
 import { isSwitch, rigBugs } from "../consensus/builds.ts"
 import { complain, parsed, wholeOf } from "../../../harness/commandLine.ts"
 

@@ -1,5 +1,5 @@
 /** Sums the statistics of many runs, to reveal a search that exercises nothing. */
-import type { RunStats } from "../../src/consensus/Report.ts"
+import type { RunStats } from "../consensus/Report.ts"
 
 export type Totals = Readonly<Record<keyof RunStats | "runs", number>>
 

@@ -378,7 +378,7 @@ export const Sender = Schema.Union([
 /** @category models */
 export type Sender = typeof Sender.Type
 
-/** @category models @since 0.1.0 */
+/** @category models */
 export const Command = Schema.Struct({
   /** The language version that the operation needs. */
   language: Schema.Natural,

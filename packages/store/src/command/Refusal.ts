@@ -9,7 +9,7 @@ import * as Schema from "effect/Schema"
 import * as SchemaGetter from "effect/SchemaGetter"
 import { LogIndex } from "../value/LogIndex.ts"
 
-/** @category errors @since 0.1.0 */
+/** @category errors */
 export class CollectionExists extends Schema.TaggedError<CollectionExists>()("CollectionExists", {
   collection: Schema.String
 }) {
@@ -18,7 +18,7 @@ export class CollectionExists extends Schema.TaggedError<CollectionExists>()("Co
   }
 }
 
-/** @category errors @since 0.1.0 */
+/** @category errors */
 export class CollectionNotFound extends Schema.TaggedError<CollectionNotFound>()(
   "CollectionNotFound",
   { collection: Schema.String }
@@ -28,7 +28,7 @@ export class CollectionNotFound extends Schema.TaggedError<CollectionNotFound>()
   }
 }
 
-/** An index with this name and a different definition exists. @category errors @since 0.1.0 */
+/** An index with this name and a different definition exists. @category errors */
 export class IndexExists extends Schema.TaggedError<IndexExists>()("IndexExists", {
   collection: Schema.String,
   index: Schema.String
@@ -38,7 +38,7 @@ export class IndexExists extends Schema.TaggedError<IndexExists>()("IndexExists"
   }
 }
 
-/** @category errors @since 0.1.0 */
+/** @category errors */
 export class IndexNotFound extends Schema.TaggedError<IndexNotFound>()("IndexNotFound", {
   collection: Schema.String,
   index: Schema.String
@@ -52,7 +52,7 @@ export class IndexNotFound extends Schema.TaggedError<IndexNotFound>()("IndexNot
  * Another document already has this id or unique value. `index` is `_id`, or the name of a unique index; `id`
  * is the document that has it.
  *
- * @category errors @since 0.1.0
+ * @category errors
  */
 export class DuplicateKey extends Schema.TaggedError<DuplicateKey>()("DuplicateKey", {
   collection: Schema.String,
@@ -67,7 +67,7 @@ export class DuplicateKey extends Schema.TaggedError<DuplicateKey>()("DuplicateK
   }
 }
 
-/** @category errors @since 0.1.0 */
+/** @category errors */
 export class DocumentNotFound extends Schema.TaggedError<DocumentNotFound>()("DocumentNotFound", {
   collection: Schema.String,
   id: Schema.String
@@ -77,7 +77,7 @@ export class DocumentNotFound extends Schema.TaggedError<DocumentNotFound>()("Do
   }
 }
 
-/** The document has changed since it was read. Read it again. @category errors @since 0.1.0 */
+/** The document has changed since it was read. Read it again. @category errors */
 export class RevisionMismatch extends Schema.TaggedError<RevisionMismatch>()("RevisionMismatch", {
   collection: Schema.String,
   id: Schema.String,
@@ -94,7 +94,6 @@ export class RevisionMismatch extends Schema.TaggedError<RevisionMismatch>()("Re
  * `path` locates the error, as in `address.lines[2]`. It is empty for the document as a whole.
  *
  * @category errors
- * @since 0.1.0
  */
 export class InvalidDocument extends Schema.TaggedError<InvalidDocument>()("InvalidDocument", {
   path: Schema.String,
@@ -105,7 +104,7 @@ export class InvalidDocument extends Schema.TaggedError<InvalidDocument>()("Inva
   }
 }
 
-/** @category errors @since 0.1.0 */
+/** @category errors */
 export class DocumentTooLarge extends Schema.TaggedError<DocumentTooLarge>()("DocumentTooLarge", {
   bytes: Schema.Natural,
   maxBytes: Schema.Natural
@@ -115,7 +114,7 @@ export class DocumentTooLarge extends Schema.TaggedError<DocumentTooLarge>()("Do
   }
 }
 
-/** The field at `path`, or a combination of fields, is invalid. @category errors @since 0.1.0 */
+/** The field at `path`, or a combination of fields, is invalid. @category errors */
 export class InvalidCommand extends Schema.TaggedError<InvalidCommand>()("InvalidCommand", {
   path: Schema.String,
   issue: Schema.String
@@ -154,7 +153,7 @@ const InvalidCommandOrConditionFailed = InvalidCommand.pipe(
   })
 )
 
-/** `path` locates the error in the filter, as in `$or[1].age.$gt`. @category errors @since 0.1.0 */
+/** `path` locates the error in the filter, as in `$or[1].age.$gt`. @category errors */
 export class FilterError extends Schema.TaggedError<FilterError>()("FilterError", {
   path: Schema.String,
   issue: Schema.String
@@ -164,7 +163,7 @@ export class FilterError extends Schema.TaggedError<FilterError>()("FilterError"
   }
 }
 
-/** The write would exceed the collection's `documentsMax` or `bytesMax`. @category errors @since 0.1.0 */
+/** The write would exceed the collection's `documentsMax` or `bytesMax`. @category errors */
 export class CollectionFull extends Schema.TaggedError<CollectionFull>()("CollectionFull", {
   collection: Schema.String,
   what: Schema.Literals(["documents", "bytes"]),
@@ -179,7 +178,6 @@ export class CollectionFull extends Schema.TaggedError<CollectionFull>()("Collec
  * A limit of the database would be exceeded. `what` names the counted thing, as in "operations in a batch".
  *
  * @category errors
- * @since 0.1.0
  */
 export class LimitReached extends Schema.TaggedError<LimitReached>()("LimitReached", {
   what: Schema.String,
@@ -190,7 +188,7 @@ export class LimitReached extends Schema.TaggedError<LimitReached>()("LimitReach
   }
 }
 
-/** Nothing was changed. Use a narrower filter or a limit. @category errors @since 0.1.0 */
+/** Nothing was changed. Use a narrower filter or a limit. @category errors */
 export class TooManyMatches extends Schema.TaggedError<TooManyMatches>()("TooManyMatches", {
   max: Schema.Natural
 }) {
@@ -199,7 +197,7 @@ export class TooManyMatches extends Schema.TaggedError<TooManyMatches>()("TooMan
   }
 }
 
-/** The session was never opened, or was idle for too long. Nothing ran. @category errors @since 0.1.0 */
+/** The session was never opened, or was idle for too long. Nothing ran. @category errors */
 export class SessionExpired extends Schema.TaggedError<SessionExpired>()("SessionExpired", {
   session: Schema.String
 }) {
@@ -212,7 +210,6 @@ export class SessionExpired extends Schema.TaggedError<SessionExpired>()("Sessio
  * The command is a late duplicate: its session has acknowledged the result of `seq`, which was then deleted.
  *
  * @category errors
- * @since 0.1.0
  */
 export class Stale extends Schema.TaggedError<Stale>()("Stale", {
   session: Schema.String,
@@ -227,7 +224,6 @@ export class Stale extends Schema.TaggedError<Stale>()("Stale", {
  * The command did not run, and no result is stored. Acknowledge earlier results, then retry.
  *
  * @category errors
- * @since 0.1.0
  */
 export class TooManyUnacknowledged extends Schema.TaggedError<TooManyUnacknowledged>()(
   "TooManyUnacknowledged",
@@ -238,7 +234,7 @@ export class TooManyUnacknowledged extends Schema.TaggedError<TooManyUnacknowled
   }
 }
 
-/** The caller has used this key for a different command. @category errors @since 0.1.0 */
+/** The caller has used this key for a different command. @category errors */
 export class IdempotencyKeyReused extends Schema.TaggedError<IdempotencyKeyReused>()(
   "IdempotencyKeyReused",
   { key: Schema.String }
@@ -252,7 +248,6 @@ export class IdempotencyKeyReused extends Schema.TaggedError<IdempotencyKeyReuse
  * A bug made `apply` throw, in the same way on every node. Nothing was changed.
  *
  * @category errors
- * @since 0.1.0
  */
 export class ApplyFailed extends Schema.TaggedError<ApplyFailed>()("ApplyFailed", {
   issue: Schema.String
@@ -286,7 +281,6 @@ export const OperationRefusal = Schema.Union(operationRefusals)
  * The operation at the zero-based `position` was refused, so the whole batch had no effect.
  *
  * @category errors
- * @since 0.1.0
  */
 export class BatchRefused extends Schema.TaggedError<BatchRefused>()("BatchRefused", {
   position: Schema.Natural,
@@ -317,7 +311,6 @@ export type OperationRefused = typeof OperationRefusal.Encoded
  * Too many documents match to sort them in memory. Add an index on the sort paths.
  *
  * @category errors
- * @since 0.1.0
  */
 export class SortTooLarge extends Schema.TaggedError<SortTooLarge>()("SortTooLarge", {
   max: Schema.Natural
@@ -330,7 +323,7 @@ export class SortTooLarge extends Schema.TaggedError<SortTooLarge>()("SortTooLar
 /**
  * The cursor belongs to another query or to a deleted collection, or was altered. Read from the start.
  *
- * @category errors @since 0.1.0
+ * @category errors
  */
 export class CursorInvalid extends Schema.TaggedError<CursorInvalid>()("CursorInvalid", {}) {
   override get message() {
@@ -342,7 +335,6 @@ export class CursorInvalid extends Schema.TaggedError<CursorInvalid>()("CursorIn
  * A part of the query, such as its projection, sort or grouping, is invalid or exceeds a limit.
  *
  * @category errors
- * @since 0.1.0
  */
 export class InvalidQuery extends Schema.TaggedError<InvalidQuery>()("InvalidQuery", {
   path: Schema.String,

@@ -13,7 +13,6 @@ import { Refusal, type Refused } from "./Refusal.ts"
  * - `id`: the id of the affected document. Absent for commands on several documents.
  *
  * @category models
- * @since 0.1.0
  */
 export const Written = Schema.TaggedStruct("Written", {
   version: LogIndex,

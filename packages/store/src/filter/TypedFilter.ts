@@ -14,7 +14,6 @@ import type { TypeName } from "./Expression.ts"
  * A filter on documents of type `Doc`.
  *
  * @category models
- * @since 0.1.0
  */
 export type FilterOf<Doc> = {
   readonly [Path in PathOf<Doc> as IsPattern<Path> extends true ? never : Path]?: ConditionOf<
@@ -66,7 +65,6 @@ type TextPathOf<Doc, Path = PathOf<Doc>> = Path extends string
  * array field also matches if it contains the value.
  *
  * @category models
- * @since 0.1.0
  */
 export type ConditionOf<V> = Operand<V> | OperatorsOf<V>
 
@@ -74,7 +72,6 @@ export type ConditionOf<V> = Operand<V> | OperatorsOf<V>
  * The operators on a field of type `V`. Operators that do not apply to `V` have the type `never`.
  *
  * @category models
- * @since 0.1.0
  */
 export type OperatorsOf<V> = {
   readonly $eq?: Operand<V>
@@ -105,7 +102,6 @@ export type OperatorsOf<V> = {
  * The dotted paths of documents of type `Doc`.
  *
  * @category models
- * @since 0.1.0
  */
 export type PathOf<Doc> = PathIn<Doc, FourSegments>
 
@@ -113,7 +109,6 @@ export type PathOf<Doc> = PathIn<Doc, FourSegments>
  * The type at a path. If the path passes through an array, it is resolved in the element type.
  *
  * @category models
- * @since 0.1.0
  */
 export type ValueAt<Doc, Path extends string> = Doc extends Leaf
   ? never

@@ -5,7 +5,6 @@ import * as Schema from "effect/Schema"
  * The position of an entry in the log, starting at 1. Index 0 means before the first entry.
  *
  * @category models
- * @since 0.1.0
  */
 export const LogIndex = Schema.Natural.pipe(Schema.brand("LogIndex"))
 
@@ -16,7 +15,6 @@ export type LogIndex = typeof LogIndex.Type
  * Milliseconds since 1970, assigned by the log. Never decreases.
  *
  * @category models
- * @since 0.1.0
  */
 export const LogTime = Schema.Int.pipe(Schema.brand("LogTime"))
 

@@ -4,15 +4,15 @@
  * Nothing is guessed: what cannot be converted without loss stays, and a node refuses it. A name or a value that an
  * earlier schema accepts stays too, because only its upgrade knows what it means. Only a vector is stored with loss.
  */
-import type { Form, StoredType, StoredTypes } from "@distri/core/cloud/StoredTypes"
+import type { Form, StoredType, StoredTypes } from "@distri/features/admin/StoredTypes"
 import { own } from "@distri/store/filter/Path"
 import { quantize } from "@distri/store/vector/Vector"
 import * as Base64 from "@distri/store/value/Base64"
 import { equals, isObject } from "@distri/store/value/Compare"
 import type { Fields, Value } from "@distri/store/value/Value"
-import { parseDate } from "../../formats/dates.ts"
+import { parseDate } from "../../values/dates.ts"
 import type { LocatedDocument } from "../../formats/jsonRecords.ts"
-import { parseExactNumber } from "../../formats/numbers.ts"
+import { parseExactNumber } from "../../values/numbers.ts"
 import { isDeclared, isRequired, objectsOf, only, respell, typeAt, typesAt } from "./fields.ts"
 
 /** `prefix` is the path of a field's object with a final dot, and without the positions in lists. */

@@ -1,20 +1,20 @@
 /** Fetches the schema for an import, applies it to the file's records, and reports what does not match it. */
 import { Address, Client } from "@distri/core"
-import { ifAvailable } from "@distri/core/client/editing"
-import { similarName } from "@distri/core/similarName"
+import { ifAvailable } from "@distri/core/operator/editing"
+import { similarName } from "@distri/rpc/base/similarName"
 import {
   DescribeDocuments,
   type StoredType,
   type StoredTypes
-} from "@distri/core/cloud/StoredTypes"
+} from "@distri/features/admin/StoredTypes"
 import * as Effect from "effect/Effect"
 import * as Equal from "effect/Equal"
 import * as Stream from "effect/Stream"
-import { AddressFlag, clientLayer, discover, discoverViews } from "../../Connection.ts"
+import { AddressFlag, clientLayer, discover, discoverViews } from "../../terminal/Connection.ts"
 import type { LocatedDocument } from "../../formats/jsonRecords.ts"
-import { note, plural } from "../../Output.ts"
-import { failCommand, type UserError } from "../../Program.ts"
-import * as Progress from "../../Progress.ts"
+import { note, plural } from "../../terminal/Output.ts"
+import { failCommand, type UserError } from "../../terminal/Program.ts"
+import * as Progress from "../../terminal/Progress.ts"
 import { conform, type Observer } from "./conform.ts"
 import { isDeclared, namesOf, typesAt } from "./fields.ts"
 import { findUnknownPaths } from "./filterMistakes.ts"

@@ -6,7 +6,7 @@
 import { asSystem, db, TakeBackup } from "@distri/core"
 import { Effect, Stream, Struct } from "effect"
 import { writeFileSync } from "node:fs"
-import { CascadedMax } from "../../../../core/src/functions/references/cascade.ts"
+import { CascadedMax } from "../../../../functions/src/references/cascade.ts"
 import { type Action, type Cloud, type Engine, startCloud } from "../cloud.ts"
 import {
   attempt,

@@ -4,7 +4,7 @@
  * On a new stream, the subscriptions keep their results, and new ones are held back until the node has
  * answered all of them. Otherwise the group would show results of two versions (FN7).
  */
-import type { Outcome } from "../../functions/protocol/LiveService.ts"
+import type { Outcome } from "@distri/functions/protocol/LiveService"
 
 /** A node's outcome, or the error for which no node could be asked. */
 export type Answer = Outcome | { readonly kind: "broken"; readonly error: Error }

@@ -1,5 +1,5 @@
 /** Chooses the node for a stream of live queries, where the choice is not left to `Placement`. */
-import type { NodeView } from "../../nodes/pure/NodeTable.ts"
+import type { NodeView } from "@distri/rpc/nodes/pure/NodeTable"
 
 export interface Wishes {
   /** The service that carries live queries. */

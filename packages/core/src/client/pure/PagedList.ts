@@ -14,7 +14,7 @@
  *
  * All answers are of one version (FN7). While they do not fit together, the list stays as it was.
  */
-import * as Pin from "../../functions/pure/Pin.ts"
+import * as Pin from "@distri/functions/pure/Pin"
 
 export interface Page {
   readonly documents: ReadonlyArray<unknown>

@@ -23,18 +23,18 @@ import * as Random from "effect/Random"
 import * as Record from "effect/Record"
 import * as Schema from "effect/Schema"
 import * as Struct from "effect/Struct"
-import * as Collections from "../../cloud/internal/collections.ts"
-import * as Collection from "../../database/collection/Collection.ts"
-import { DocumentDecodeError } from "../../database/collection/CollectionError.ts"
-import { Database } from "../../database/node/Database.ts"
-import { ReadError, WatchError, WriteError } from "../../database/protocol/DatabaseError.ts"
-import { systemPrefix } from "../../database/node/internal/systemCollections.ts"
-import { LogMember } from "../../log/LogMember.ts"
-import { Unavailable } from "../../log/ReplicatedLog.ts"
-import { PeerIdentity } from "../../rpc/Access.ts"
-import { redirectAmbiguous, redirectUnavailable } from "../../database/node/internal/redirect.ts"
+import * as Collections from "@distri/features/declarations/collections"
+import * as Collection from "@distri/database/collection/Collection"
+import { DocumentDecodeError } from "@distri/database/collection/schema/CollectionError"
+import { Database } from "@distri/database/node/Database"
+import { ReadError, WatchError, WriteError } from "@distri/database/protocol/DatabaseError"
+import { systemPrefix } from "@distri/database/node/replica/systemCollections"
+import { LogMember } from "@distri/log/protocol/LogMember"
+import { Unavailable } from "@distri/log/protocol/ReplicatedLog"
+import { PeerIdentity } from "@distri/rpc/request/Access"
+import { redirectAmbiguous, redirectUnavailable } from "@distri/database/node/replica/redirect"
 import { ExpiresMs } from "../Grant.ts"
-import { PeerId } from "../../transport/PeerId.ts"
+import { PeerId } from "@distri/rpc/transport/PeerId"
 import { Addresses, ConnectRequest, type DatabaseError } from "../Protocol.ts"
 import { CatalogEntry, GrantId, GrantStatus, PeerName, ResourceRequest } from "../Records.ts"
 import { Signed } from "../Signed.ts"
@@ -64,7 +64,7 @@ export const collections = {
   invites: Collection.make(`${systemPrefix}invites`, {
     document: Schema.Struct({ _id, peer: PeerId })
   }),
-  /** The published resources. `_id` is `hashParts(owner, name)` (see `../internal/bytes.ts`). */
+  /** The published resources. `_id` is `hashParts(owner, name)` (see `../bytes.ts`). */
   resources: Collection.make(`${systemPrefix}resources`, {
     document: Schema.Struct({ _id, ...CatalogEntry.fields }),
     indexes: [indexOn("owner")]

@@ -1,10 +1,10 @@
 /** The node-side handlers for the catalog, which lists the resources that owners have published. */
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
-import type { Payload } from "../../rpc/Service.ts"
-import { hashParts } from "../internal/bytes.ts"
+import type { Payload } from "@distri/rpc/service/Service"
+import { hashParts } from "../bytes.ts"
 import { NoSuchResource, PeerLimitReached } from "../PeerError.ts"
-import type { PeerId } from "../../transport/PeerId.ts"
+import type { PeerId } from "@distri/rpc/transport/PeerId"
 import { currentPeerLimits } from "../PeerLimits.ts"
 import { Conflict, type Publish } from "../Protocol.ts"
 import { currentPeer, Directory, orUndefined, handleDatabaseErrors } from "./Directory.ts"

@@ -6,7 +6,7 @@
  */
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
-import type { Payload } from "../../rpc/Service.ts"
+import type { Payload } from "@distri/rpc/service/Service"
 import { Card } from "../Grant.ts"
 import {
   BadSignature,
@@ -16,7 +16,7 @@ import {
   NameInUse,
   UnknownPeer
 } from "../PeerError.ts"
-import { PeerId } from "../../transport/PeerId.ts"
+import { PeerId } from "@distri/rpc/transport/PeerId"
 import { CloudKeys } from "../PeerPlatform.ts"
 import type { Enrol } from "../Protocol.ts"
 import type { PeerInfo } from "../Records.ts"

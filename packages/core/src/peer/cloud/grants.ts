@@ -14,10 +14,10 @@ import * as DateTime from "effect/DateTime"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Struct from "effect/Struct"
-import type { Found } from "../../database/protocol/Documents.ts"
-import type { Payload } from "../../rpc/Service.ts"
+import type { Found } from "@distri/database/protocol/Documents"
+import type { Payload } from "@distri/rpc/service/Service"
 import { Terms } from "../Grant.ts"
-import { hashParts } from "../internal/bytes.ts"
+import { hashParts } from "../bytes.ts"
 import {
   BadSignature,
   ContentReplaced,

@@ -3,8 +3,8 @@
  * denied one after 7; the stored field `until` holds that time. A denial does not block a new request.
  */
 import * as Effect from "effect/Effect"
-import type { Payload } from "../../rpc/Service.ts"
-import { hashParts } from "../internal/bytes.ts"
+import type { Payload } from "@distri/rpc/service/Service"
+import { hashParts } from "../bytes.ts"
 import { AlreadyGranted, NoSuchRequest, PeerLimitReached } from "../PeerError.ts"
 import { currentPeerLimits } from "../PeerLimits.ts"
 import type { DenyRequest, RequestViews } from "../Protocol.ts"

@@ -7,10 +7,10 @@
  * fsync. The file `order` lists the keys from least to most recently used.
  */
 import * as Effect from "effect/Effect"
-import { Disk, type DiskFile } from "../../log/storage/Disk.ts"
-import { pathOf, readFile, removeFile } from "../../log/storage/internal/dataFolder.ts"
+import { Disk, type DiskFile } from "@distri/log/storage/Disk"
+import { pathOf, readFile, removeFile } from "@distri/log/storage/dataFolder"
 import type { Terms } from "../Grant.ts"
-import { sha256Hex, hashParts, textOf, utf8 } from "../internal/bytes.ts"
+import { sha256Hex, hashParts, textOf, utf8 } from "../bytes.ts"
 import { currentPeerLimits } from "../PeerLimits.ts"
 
 export type Cache = Effect.Success<ReturnType<typeof open>>

@@ -9,27 +9,28 @@ import * as Fiber from "effect/Fiber"
 import * as Latch from "effect/Latch"
 import * as RcMap from "effect/RcMap"
 import type * as Scope from "effect/Scope"
-import { UnknownOutcome } from "../../client/CallError.ts"
-import { type CallOptions, Client } from "../../client/Client.ts"
-import { callerOf } from "../../client/internal/caller.ts"
-import * as Streaming from "../../client/internal/streaming.ts"
-import * as ServiceCodec from "../../rpc/codec/ServiceCodec.ts"
-import { millisOf } from "../../millisOf.ts"
-import * as ClientConnection from "../../rpc/ClientConnection.ts"
-import { isTraced, refuseInCaller } from "../../rpc/internal/rpcFeatures.ts"
-import { DeadlineExceeded, type RpcError } from "../../rpc/RpcError.ts"
-import { timeLeft } from "../../rpc/RequestContext.ts"
-import type * as Service from "../../rpc/Service.ts"
-import * as Tracing from "../../rpc/Tracing.ts"
-import type { Address } from "../../transport/Address.ts"
-import type { Connection } from "../../transport/Transport.ts"
-import { randomId } from "../internal/bytes.ts"
-import { checkCall } from "../internal/peerOptions.ts"
+import { UnknownOutcome } from "@distri/rpc/calls/CallError"
+import type { CallOptions } from "@distri/rpc/calls/CallOptions"
+import { callerOf } from "@distri/rpc/calls/caller"
+import * as Streaming from "@distri/rpc/calls/streaming"
+import * as ServiceCodec from "@distri/rpc/wire/ServiceCodec"
+import { millisOf } from "@distri/rpc/base/millisOf"
+import * as ClientConnection from "@distri/rpc/wire/ClientConnection"
+import { isTraced, refuseInCaller } from "@distri/rpc/service/rpcFeatures"
+import { DeadlineExceeded, type RpcError } from "@distri/rpc/request/RpcError"
+import { timeLeft } from "@distri/rpc/request/RequestContext"
+import type * as Service from "@distri/rpc/service/Service"
+import * as Tracing from "@distri/rpc/wire/Tracing"
+import type { Address } from "@distri/rpc/transport/Address"
+import type { Connection } from "@distri/rpc/transport/Transport"
+import type { PeerId } from "@distri/rpc/transport/PeerId"
+import { randomId } from "../bytes.ts"
+import { checkCall } from "../peerOptions.ts"
 import type { Path } from "../Operations.ts"
 import { PeerUnreachable } from "../PeerError.ts"
-import type { PeerId } from "../../transport/PeerId.ts"
 import { ConnectPeer, relayLimitReason } from "../Protocol.ts"
 import type { Rendezvous } from "./rendezvous.ts"
+import { CloudCalls } from "./CloudCalls.ts"
 
 /** Allows a body of 16 MiB, plus 1 MiB of encoding overhead. */
 const replyMaxBytes = 17 * 1024 * 1024
@@ -87,7 +88,7 @@ const connect = Effect.fnUntraced(function* (
   peer: PeerId,
   invalidateRelayed: Effect.Effect<void>
 ) {
-  const { call } = yield* Client
+  const { call } = yield* CloudCalls
   const firstConnection = yield* Deferred.make<PeerConnection>()
   const scopeClosed = Latch.makeUnsafe(false)
   yield* Effect.addFinalizer(() => scopeClosed.open)

@@ -6,7 +6,7 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Schedule from "effect/Schedule"
 import * as Stream from "effect/Stream"
-import type { ResumeToken } from "../../database/protocol/Documents.ts"
+import type { ResumeToken } from "@distri/database/protocol/Documents"
 import type { CloudError } from "../Protocol.ts"
 import type { ListChange } from "../Records.ts"
 

@@ -7,10 +7,10 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Redacted from "effect/Redacted"
 import * as Schema from "effect/Schema"
-import { Disk } from "../../log/storage/Disk.ts"
-import { pathOf, readFile, removeFile, replaceFile } from "../../log/storage/internal/dataFolder.ts"
+import { Disk } from "@distri/log/storage/Disk"
+import { pathOf, readFile, removeFile, replaceFile } from "@distri/log/storage/dataFolder"
 import * as Envelope from "../Envelope.ts"
-import { sha256Hex, textOf, utf8 } from "../internal/bytes.ts"
+import { sha256Hex, textOf, utf8 } from "../bytes.ts"
 import { Content } from "../Records.ts"
 
 /** A stored format. `digest` is the SHA-256 of the plaintext; `bytes` is the size of the sealed file. */

@@ -10,16 +10,16 @@ import * as Option from "effect/Option"
 import * as Predicate from "effect/Predicate"
 import * as Schedule from "effect/Schedule"
 import * as Stream from "effect/Stream"
-import * as Verdict from "../../Verdict.ts"
-import { Client } from "../../client/Client.ts"
-import type { FindIssue } from "../../Options.ts"
-import { PeerIdentity } from "../../rpc/Access.ts"
-import { Overloaded } from "../../rpc/RpcError.ts"
-import type { Payload } from "../../rpc/Service.ts"
-import { InvalidPayload } from "../../rpc/codec/JsonCodec.ts"
+import * as Verdict from "@distri/rpc/base/Verdict"
+import type { FindIssue } from "@distri/rpc/base/Options"
+import { PeerIdentity } from "@distri/rpc/request/Access"
+import { InvalidPayload } from "@distri/rpc/request/InvalidPayload"
+import { Overloaded } from "@distri/rpc/request/RpcError"
+import type { Payload } from "@distri/rpc/service/Service"
+import type { PeerId } from "@distri/rpc/transport/PeerId"
 import * as Grant from "../Grant.ts"
-import { randomId } from "../internal/bytes.ts"
-import { findInChange, findInGrant, findInPublish } from "../internal/peerOptions.ts"
+import { randomId } from "../bytes.ts"
+import { findInChange, findInGrant, findInPublish } from "../peerOptions.ts"
 import type {
   GrantChange,
   GrantOptions,
@@ -34,12 +34,12 @@ import {
   NoSuchGrant,
   NoSuchResource
 } from "../PeerError.ts"
-import type { PeerId } from "../../transport/PeerId.ts"
 import { PeerKeys } from "../PeerPlatform.ts"
 import * as Protocol from "../Protocol.ts"
 import { type Content, GrantId, parseResourceName } from "../Records.ts"
 import { streamPages } from "./lists.ts"
 import type { OwnFiles } from "./ownFiles.ts"
+import { CloudCalls } from "./CloudCalls.ts"
 
 export interface Owner {
   readonly id: PeerId
@@ -62,7 +62,7 @@ export const publish = Effect.fnUntraced(function* (
     const cure = "it has to return true or false at once"
     throw Verdict.errorOf("keep of publishInfo", { what: Verdict.describe(isKept), cure })
   }
-  const { call } = yield* Client
+  const { call } = yield* CloudCalls
   const desired = new Map<string, Content>()
   for (const [name, bytes] of yield* validateResources(resources))
     desired.set(name, yield* files.put(name, bytes))
@@ -129,7 +129,7 @@ export const grant = Effect.fnUntraced(function* (
   options: GrantOptions = {}
 ) {
   const { expires = null } = yield* checkOptions("grantResource", options, findInGrant)
-  const { call } = yield* Client
+  const { call } = yield* CloudCalls
   const ownKeys = yield* PeerKeys
   const name = yield* parseResourceName(rawName)
   if (views === 0) return yield* Effect.as(call(Protocol.DenyRequest, { viewer, name }), undefined)
@@ -168,7 +168,7 @@ export const grant = Effect.fnUntraced(function* (
 
 export const updateGrant = Effect.fnUntraced(function* (id: GrantId, change: GrantChange) {
   const { expires, revoke, views } = yield* checkOptions("updatePermissions", change, findInChange)
-  const { call } = yield* Client
+  const { call } = yield* CloudCalls
   const expiresMs =
     expires === undefined ? undefined : yield* parseExpiryMs("updatePermissions", expires)
   return yield* retryOnConflict(

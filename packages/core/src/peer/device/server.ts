@@ -8,20 +8,20 @@ import type * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Schedule from "effect/Schedule"
 import * as Semaphore from "effect/Semaphore"
 import * as Stream from "effect/Stream"
-import { Client } from "../../client/Client.ts"
-import { NodeId } from "../../rpc/UpdateInfo.ts"
-import { Halt } from "../../Halt.ts"
-import * as ServerConnection from "../../rpc/ServerConnection.ts"
-import { defaultLimits } from "../../rpc/pure/AdmissionState.ts"
-import { ServiceLimits, Server } from "../../rpc/Server.ts"
-import type { Connection } from "../../transport/Transport.ts"
-import type { PeerId } from "../../transport/PeerId.ts"
+import { NodeId } from "@distri/rpc/wire/UpdateInfo"
+import { Halt } from "@distri/rpc/base/Halt"
+import * as ServerConnection from "@distri/rpc/server/ServerConnection"
+import { defaultLimits } from "@distri/rpc/admission/pure/AdmissionState"
+import { Server, ServiceLimits } from "@distri/rpc/server/Server"
+import type { Connection } from "@distri/rpc/transport/Transport"
+import type { PeerId } from "@distri/rpc/transport/PeerId"
 import { PeerKeys } from "../PeerPlatform.ts"
 import { AnswerPeer, type ConnectRequest, FollowCalls, ReadResource } from "../Protocol.ts"
 import { eachItem } from "../Records.ts"
 import * as Lists from "./lists.ts"
 import * as Owner from "./owner.ts"
 import type { Rendezvous } from "./rendezvous.ts"
+import { CloudCalls } from "./CloudCalls.ts"
 
 /** One attempt may briefly open 17 connections: to and from 8 addresses, and one through a relaying node. */
 const connectionsPerPeerMax = 32
@@ -39,7 +39,7 @@ export const start = Effect.fnUntraced(function* (
   owner: Owner.Owner,
   { addresses, register }: Rendezvous
 ) {
-  const { call } = yield* Client
+  const { call } = yield* CloudCalls
   const server = yield* Server.layer(services.add(ReadResource), (yield* PeerKeys).name).pipe(
     Layer.provide([
       ReadResource.toLayer((range) => Owner.readChunk(owner, range)),

@@ -15,36 +15,31 @@ import * as Effect from "effect/Effect"
 import * as RcMap from "effect/RcMap"
 import * as Schema from "effect/Schema"
 import * as Semaphore from "effect/Semaphore"
-import { Client } from "../../client/Client.ts"
-import { Disk } from "../../log/storage/Disk.ts"
-import {
-  type Folder,
-  readFile,
-  removeFile,
-  replaceFile
-} from "../../log/storage/internal/dataFolder.ts"
-import type { Success } from "../../rpc/Service.ts"
+import { Disk } from "@distri/log/storage/Disk"
+import { type Folder, readFile, removeFile, replaceFile } from "@distri/log/storage/dataFolder"
+import type { Success } from "@distri/rpc/service/Service"
+import type { PeerId } from "@distri/rpc/transport/PeerId"
 import * as Envelope from "../Envelope.ts"
 import * as Grant from "../Grant.ts"
-import { hashParts, randomId, textOf, utf8 } from "../internal/bytes.ts"
-import { checkAccess } from "../internal/peerOptions.ts"
+import { hashParts, randomId, textOf, utf8 } from "../bytes.ts"
+import { checkAccess } from "../peerOptions.ts"
 import type { AccessError, AccessOptions, Viewed } from "../Operations.ts"
 import { BadSignature, ContentReplaced, GrantUnusable, NoSuchResource } from "../PeerError.ts"
-import type { PeerId } from "../../transport/PeerId.ts"
 import { currentPeerLimits } from "../PeerLimits.ts"
 import { PeerKeys } from "../PeerPlatform.ts"
-import { grantEndedError, FindGrant, ListCatalog, TakeView } from "../Protocol.ts"
-import { RandomId, parseResourceName } from "../Records.ts"
+import { FindGrant, grantEndedError, ListCatalog, TakeView } from "../Protocol.ts"
+import { parseResourceName, RandomId } from "../Records.ts"
 import * as Cache from "./cache.ts"
 import type { Connections } from "./connections.ts"
 import { download } from "./download.ts"
+import { CloudCalls } from "./CloudCalls.ts"
 
 export const make = Effect.fnUntraced(function* (
   viewer: PeerId,
   directory: string,
   connections: Connections
 ) {
-  const { call } = yield* Client
+  const { call } = yield* CloudCalls
   const { cloud: cloudName, exchange: exchangeKey } = yield* PeerKeys
   const cache = yield* Cache.open(`${directory}/cache`)
   const folder = { disk: yield* Disk, directory }
@@ -119,7 +114,7 @@ const withGrant = Effect.fnUntraced(function* <A, R>(
   selector: { readonly owner: PeerId; readonly viewer: PeerId; readonly name: string },
   use: (grant: Success<typeof FindGrant>) => Effect.Effect<A, AccessError, R>
 ) {
-  const { call } = yield* Client
+  const { call } = yield* CloudCalls
   const { name, owner } = selector
   // If the resource does not exist, report that instead of the missing grant.
   const checkPublished = Effect.filterOrFail(

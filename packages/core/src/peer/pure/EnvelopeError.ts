@@ -9,7 +9,6 @@ import * as Schema from "effect/Schema"
  * There is nothing to seal.
  *
  * @category errors
- * @since 0.1.0
  */
 export class PayloadEmpty extends Schema.TaggedError<PayloadEmpty>()("PayloadEmpty", {}) {
   override get message() {
@@ -21,7 +20,6 @@ export class PayloadEmpty extends Schema.TaggedError<PayloadEmpty>()("PayloadEmp
  * The payload has `need` bytes, and at most `max` fit. Nothing was sealed.
  *
  * @category errors
- * @since 0.1.0
  */
 export class PayloadTooLarge extends Schema.TaggedError<PayloadTooLarge>()("PayloadTooLarge", {
   need: Schema.Number,
@@ -36,7 +34,6 @@ export class PayloadTooLarge extends Schema.TaggedError<PayloadTooLarge>()("Payl
  * The file contains no envelope, or processing such as recompression has destroyed it.
  *
  * @category errors
- * @since 0.1.0
  */
 export class NotDistri extends Schema.TaggedError<NotDistri>()("NotDistri", {}) {
   override get message() {
@@ -48,7 +45,6 @@ export class NotDistri extends Schema.TaggedError<NotDistri>()("NotDistri", {}) 
  * The file starts like an envelope, but its header contradicts itself or the file.
  *
  * @category errors
- * @since 0.1.0
  */
 export class HeaderDamaged extends Schema.TaggedError<HeaderDamaged>()("HeaderDamaged", {}) {
   override get message() {
@@ -60,7 +56,6 @@ export class HeaderDamaged extends Schema.TaggedError<HeaderDamaged>()("HeaderDa
  * The envelope has a format that this release does not support. `found` names it.
  *
  * @category errors
- * @since 0.1.0
  */
 export class UnsupportedVersion extends Schema.TaggedError<UnsupportedVersion>()(
   "UnsupportedVersion",
@@ -75,7 +70,6 @@ export class UnsupportedVersion extends Schema.TaggedError<UnsupportedVersion>()
  * The key does not decrypt the file. AES-GCM cannot tell a wrong key from an altered file.
  *
  * @category errors
- * @since 0.1.0
  */
 export class WrongKeyOrTampered extends Schema.TaggedError<WrongKeyOrTampered>()(
   "WrongKeyOrTampered",
@@ -90,7 +84,6 @@ export class WrongKeyOrTampered extends Schema.TaggedError<WrongKeyOrTampered>()
  * What sealing may fail with.
  *
  * @category schemas
- * @since 0.1.0
  */
 export const SealError = Schema.Union([PayloadEmpty, PayloadTooLarge])
 
@@ -101,7 +94,6 @@ export type SealError = typeof SealError.Type
  * What reading the header of a file may fail with.
  *
  * @category schemas
- * @since 0.1.0
  */
 export const HeaderError = Schema.Union([NotDistri, HeaderDamaged, UnsupportedVersion])
 
@@ -112,7 +104,6 @@ export type HeaderError = typeof HeaderError.Type
  * What opening a file may fail with.
  *
  * @category schemas
- * @since 0.1.0
  */
 export const EnvelopeError = Schema.Union([
   NotDistri,

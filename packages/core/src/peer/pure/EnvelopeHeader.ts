@@ -21,7 +21,7 @@
  * **Gotchas.** The checksum is verified before the version, so a damaged file is never reported as
  * needing a newer release. Later versions must keep the magic and the checksum at the same offsets.
  */
-import { crc32 } from "../../crc32.ts"
+import { crc32 } from "@distri/rpc/base/crc32"
 import { HeaderDamaged, type HeaderError, NotDistri, UnsupportedVersion } from "./EnvelopeError.ts"
 
 /** @category constants */
@@ -42,14 +42,10 @@ const allowedBits = [0, 1, 2, 4] as const
  * Low bits per sample of a picture; 0 when the body is stored directly.
  *
  * @category models
- * @since 0.1.0
  */
 export type CarrierBits = (typeof allowedBits)[number]
 
-/**
- * @category models
- * @since 0.1.0
- */
+/** @category models */
 export interface EnvelopeHeader {
   readonly _tag: "EnvelopeHeader"
   readonly bits: CarrierBits
@@ -61,7 +57,6 @@ export interface EnvelopeHeader {
  * Encodes the header for a body of `bodyBytes` bytes.
  *
  * @category functions
- * @since 0.1.0
  */
 export const write = (bits: CarrierBits, sealId: Uint8Array, bodyBytes: number): Uint8Array => {
   const bytes = new Uint8Array(headerBytes)
@@ -81,7 +76,6 @@ export const write = (bits: CarrierBits, sealId: Uint8Array, bodyBytes: number):
  * `fits` checks that the file can hold a body of the declared length, before any allocation (IM7).
  *
  * @category functions
- * @since 0.1.0
  */
 export const read = (
   bytes: Uint8Array,

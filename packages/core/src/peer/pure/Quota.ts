@@ -9,7 +9,7 @@
  * An ended grant never becomes active again, because the cloud deletes the secret share that a viewer
  * needs to decrypt the resource (see `Grant.ts`).
  */
-import { invariant } from "../../invariant.ts"
+import { invariant } from "@distri/rpc/base/invariant"
 
 export interface Quota {
   /** The total number of views allowed. */

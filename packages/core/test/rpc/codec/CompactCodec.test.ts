@@ -6,8 +6,8 @@ import * as Exit from "effect/Exit"
 import * as Schema from "effect/Schema"
 import { execFileSync } from "node:child_process"
 import { long } from "../../../../harness/tags.ts"
-import * as CompactCodec from "../../../src/rpc/codec/CompactCodec.ts"
-import { generated, interpreted } from "../../../src/rpc/codec/structLayout.ts"
+import * as CompactCodec from "@distri/rpc/codec/binary/CompactCodec"
+import { generated, interpreted } from "@distri/rpc/codec/binary/structLayout"
 import { compact, exitOf, failure, forEachValue, success } from "../codecs.ts"
 
 describe("CompactCodec", () => {

@@ -1,10 +1,10 @@
 import { assert, it } from "@effect/vitest"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
-import { compare } from "../../../src/rpc/codec/Compatibility.ts"
-import { DatabaseServices } from "../../../src/database/node/DatabaseServices.ts"
-import * as Service from "../../../src/rpc/Service.ts"
-import * as Shape from "../../../src/rpc/codec/Shape.ts"
+import { compare } from "@distri/rpc/codec/Compatibility"
+import { DatabaseServices } from "@distri/database/node/DatabaseServices"
+import * as Service from "@distri/rpc/service/Service"
+import * as Shape from "@distri/rpc/codec/Shape"
 
 const { Array: List, Number: Num, String: Text, Struct, TaggedStruct, Tuple, Union } = Schema
 const tree = (leaf: Schema.Top) => {

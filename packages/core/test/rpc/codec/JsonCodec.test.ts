@@ -1,9 +1,9 @@
 import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
-import * as Database from "../../../src/database/node/DatabaseServices.ts"
-import * as Service from "../../../src/rpc/Service.ts"
-import { Watch } from "../../../src/database/protocol/WatchService.ts"
+import * as Database from "@distri/database/node/DatabaseServices"
+import * as Service from "@distri/rpc/service/Service"
+import { Watch } from "@distri/database/protocol/WatchService"
 
 class Open extends Service.make("Open", { payload: Schema.Unknown }) {}
 class Tweet extends Service.make("Tweet", { payload: Schema.Struct({ id: Schema.Int }) }) {}

@@ -3,7 +3,7 @@ import { assert, it } from "@effect/vitest"
 import { DateTime, Effect, Layer, Logger, Schema } from "effect"
 import { RpcGroup } from "effect/rpc"
 import { CloudNode, Service } from "../../../src/index.ts"
-import { callOptionsOf, JsonResult } from "../../../src/rpc/codec/JsonResult.ts"
+import { callOptionsOf, JsonResult } from "@distri/rpc/wire/JsonResult"
 import { address, Base, startClient } from "../../../../harness/cloud.ts"
 import { simulated } from "../../../../harness/simulated.ts"
 

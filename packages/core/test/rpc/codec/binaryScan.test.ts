@@ -8,9 +8,9 @@ import { format } from "effect/Formatter"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import { long } from "../../../../harness/tags.ts"
-import * as BinaryLayout from "../../../src/rpc/codec/binaryLayout.ts"
-import { measurerOf, Scan } from "../../../src/rpc/codec/binaryScan.ts"
-import { profileOf, tooManyDigits } from "../../../src/rpc/codec/ValueLimits.ts"
+import * as BinaryLayout from "@distri/rpc/codec/binary/binaryLayout"
+import { measurerOf, Scan } from "@distri/rpc/codec/binary/binaryScan"
+import { profileOf, tooManyDigits } from "@distri/rpc/codec/values/ValueLimits"
 import { forEachValue } from "../codecs.ts"
 
 const encode = (schema: Schema.Top, value: unknown) =>

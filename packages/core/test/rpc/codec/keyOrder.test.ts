@@ -6,9 +6,9 @@ import * as SchemaTransformation from "effect/SchemaTransformation"
 import * as fc from "fast-check"
 import { date } from "@distri/store/value/Compare"
 import { Service } from "../../../src/index.ts"
-import { codecsByMode } from "../../../src/rpc/codec/bodies.ts"
-import { orderedBinary, schemaBinary } from "../../../src/rpc/codec/CompactCodec.ts"
-import { jsonText } from "../../../src/rpc/codec/jsonText.ts"
+import { codecsByMode } from "@distri/rpc/wire/bodies"
+import { orderedBinary, schemaBinary } from "@distri/rpc/codec/binary/CompactCodec"
+import { jsonText } from "@distri/rpc/codec/json/jsonText"
 import { exitOf, failure, forEachValue, success } from "../codecs.ts"
 
 const Points = Schema.Record(Schema.String, Schema.Int)

@@ -1,13 +1,13 @@
 import { assert, it } from "@effect/vitest"
 import { Effect, Schema } from "effect"
-import { builtInServices } from "../../../src/cloud/internal/builtInServices.ts"
+import { builtInServices } from "../../../src/cloud/builtInServices.ts"
 import { Mutation, Query, Service } from "../../../src/index.ts"
-import { tolerant } from "../../../src/rpc/codec/TolerantCodec.ts"
+import { tolerant } from "@distri/rpc/codec/json/TolerantCodec"
 import {
   refusesUnknownFields,
   strictBytesDecoder,
   strictTolerant
-} from "../../../src/rpc/codec/unknownFields.ts"
+} from "@distri/rpc/service/unknownFields"
 
 const { Array: List, Int, Struct, TaggedStruct, Union } = Schema
 const A = Struct({ a: Int })

@@ -2,9 +2,9 @@
  * Reads what a closed window left behind, and has it judged; later it is checked on each node, and
  * deleted.
  */
-import type { Client } from "@distri/core/client/Client"
-import { GetDocument } from "@distri/core/database/node/DatabaseServices"
-import type { Address } from "@distri/core/transport/Address"
+import type { Client } from "@distri/core/Client"
+import { GetDocument } from "@distri/database/node/DatabaseServices"
+import type { Address } from "@distri/rpc/transport/Address"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
 import * as fs from "node:fs"

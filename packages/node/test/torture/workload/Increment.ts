@@ -1,6 +1,6 @@
 /** The mutation of the workload, which every node serves. */
-import { db } from "@distri/core/functions/Db"
-import * as Mutation from "@distri/core/functions/Mutation"
+import { db } from "@distri/functions/Db"
+import * as Mutation from "@distri/functions/Mutation"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"

@@ -1,6 +1,6 @@
 /** Watches the counters through all faults. Each change must begin where the last one of its counter has ended. */
-import { Client } from "@distri/core/client/Client"
-import type { ChangeEvent } from "@distri/core/database/protocol/Documents"
+import { Client } from "@distri/core/Client"
+import type { ChangeEvent } from "@distri/database/protocol/Documents"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Stream from "effect/Stream"

@@ -1,5 +1,5 @@
 /** One client of the workload: a connection of its own, and one operation after the other. */
-import { Client } from "@distri/core/client/Client"
+import { Client } from "@distri/core/Client"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import type { Random } from "../../../../simulation/src/random/Random.ts"

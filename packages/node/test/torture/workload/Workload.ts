@@ -1,6 +1,6 @@
 /** Runs the clients of a torture run, and checks their histories. */
-import { Client } from "@distri/core/client/Client"
-import type { Address } from "@distri/core/transport/Address"
+import { Client } from "@distri/core/Client"
+import type { Address } from "@distri/rpc/transport/Address"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Layer from "effect/Layer"

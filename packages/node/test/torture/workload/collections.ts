@@ -1,5 +1,5 @@
 /** What clients write and read. */
-import * as Collection from "@distri/core/database/collection/Collection"
+import * as Collection from "@distri/database/collection/Collection"
 import * as Schema from "effect/Schema"
 
 /** `pad` only takes room. */

@@ -1,4 +1,7 @@
 /** What a check has seen of a program's access, and how it is printed. Plain data, so that threads can send it. */
+import type { Document } from "@distri/store/value/Value"
+import type { Rights } from "./Rights.ts"
+import type { Trace, Use } from "./Trace.ts"
 
 export const verbs = ["shows", "adds", "changes", "deletes", "admits", "mixes", "controls"] as const
 export type Verb = (typeof verbs)[number]
@@ -152,4 +155,22 @@ export const describe = ({ exposures, grants }: Access): ReadonlyArray<string> =
         ]
       : [])
   ]
+}
+
+export interface Breach {
+  readonly verb: Verb
+  readonly target: string
+  /** The document that the rules forbid. */
+  readonly document: Document
+  /** What has been shown of it. */
+  readonly value?: unknown
+}
+
+/** A call, with the rights of its caller just before it and just after. */
+export interface Case {
+  readonly trace: Trace
+  /** The uses whose results may have reached what is judged. */
+  readonly uses: ReadonlyArray<Use>
+  readonly before: Rights
+  readonly after: Rights
 }

@@ -1,6 +1,6 @@
 /** The work that a check follows data through, and the places where data leaves it. */
-import * as Service from "@distri/core/rpc/Service"
-import type { Caller } from "@distri/core/functions/node/Inspection"
+import * as Service from "@distri/rpc/service/Service"
+import type { Caller } from "@distri/functions/node/Inspection"
 import type { State } from "@distri/store/state/State"
 import type { Leaf, Located } from "./documents.ts"
 import type { Trace, Use } from "./Trace.ts"

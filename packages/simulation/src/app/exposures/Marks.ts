@@ -2,7 +2,7 @@
  * Recognises the words that a check has invented: the name of a field and a number, as in `title12`, and the content
  * of an upload. No program makes up such a word, so it shows where a text is from, whichever way it has taken.
  */
-import type { Call } from "../Script.ts"
+import type { Call } from "../script/Script.ts"
 import type { Leaf } from "./documents.ts"
 
 const contentStem = "upload"

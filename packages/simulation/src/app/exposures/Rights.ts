@@ -1,10 +1,6 @@
 /** What one caller may do with the documents at one state, by the program's own rules. */
-import type { FunctionHost } from "@distri/core/database/node/FunctionHost"
-import {
-  type Caller,
-  restrictionAt,
-  type Restriction
-} from "@distri/core/functions/node/Inspection"
+import type { FunctionHost } from "@distri/database/node/FunctionHost"
+import { type Caller, restrictionAt, type Restriction } from "@distri/functions/node/Inspection"
 import type { State } from "@distri/store/state/State"
 import * as Effect from "effect/Effect"
 import { find, type Links, type Located } from "./documents.ts"

@@ -1,10 +1,10 @@
 /** Finds calls that withdraw, replace, pause, signal or cancel the background work of another tenant (SIM78). */
-import type { State } from "@distri/store/state/State"
-import * as Tree from "@distri/store/tree/Tree"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
+import type { State } from "@distri/store/state/State"
+import * as Tree from "@distri/store/tree/Tree"
 import { find, type Leaf, leavesIn, seatsIn } from "./documents.ts"
-import type { Breach, Case } from "./judge.ts"
+import type { Breach, Case } from "./Exposure.ts"
 
 export interface Control {
   /** The name of a queue or a workflow. */

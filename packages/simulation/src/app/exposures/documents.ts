@@ -1,5 +1,5 @@
 /** Reads the documents of a state, and tells how they and a user belong together. */
-import { collectionInfos, Restriction } from "@distri/core/functions/node/Inspection"
+import { collectionInfos, Restriction } from "@distri/functions/node/Inspection"
 import type { State, Stored } from "@distri/store/state/State"
 import * as Tree from "@distri/store/tree/Tree"
 import { isDate } from "@distri/store/value/Compare"

@@ -3,7 +3,7 @@
  * plain handler may have them from a cache, which no rule protects.
  */
 import { type Leaf, leavesOf } from "./documents.ts"
-import type { Case } from "./judge.ts"
+import type { Case } from "./Exposure.ts"
 import type { Marks } from "./Marks.ts"
 import { holding, isDistinctive, leafWith } from "./texts.ts"
 import { type Read, readBy } from "./uses.ts"

@@ -6,7 +6,6 @@ import type { Operation } from "../Operation.ts"
  * An operation on the log.
  *
  * @category models
- * @since 0.1.0
  */
 export type Input<Token> =
   | { readonly kind: "append"; readonly token: Token }
@@ -16,7 +15,6 @@ export type Input<Token> =
  * A read returns all tokens in order. The output of an append is ignored.
  *
  * @category models
- * @since 0.1.0
  */
 export type Output<Token> = ReadonlyArray<Token> | undefined
 
@@ -25,7 +23,6 @@ export type Output<Token> = ReadonlyArray<Token> | undefined
  * logs are the same object.
  *
  * @category models
- * @since 0.1.0
  */
 export interface Log<Token> {
   readonly length: number
@@ -78,7 +75,6 @@ const longestRead = <Token>(
  * is one lookup and logs are compared by identity.
  *
  * @category constructors
- * @since 0.1.0
  */
 export const model = <Token extends string | number>(): Model<
   Log<Token>,

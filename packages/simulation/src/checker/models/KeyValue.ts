@@ -6,7 +6,6 @@ import * as Register from "./Register.ts"
  * An operation on the register of one key. A delete is a write of `undefined`.
  *
  * @category models
- * @since 0.1.0
  */
 export type Input<Value extends Register.Primitive> = Register.Input<Value | undefined> & {
   readonly key: string
@@ -16,7 +15,6 @@ export type Input<Value extends Register.Primitive> = Register.Input<Value | und
  * The same as the output of a register.
  *
  * @category models
- * @since 0.1.0
  */
 export type Output<Value extends Register.Primitive> = Register.Output<Value>
 
@@ -25,7 +23,6 @@ export type Output<Value extends Register.Primitive> = Register.Output<Value>
  * if few operations share a key.
  *
  * @category constructors
- * @since 0.1.0
  */
 export const model = <Value extends Register.Primitive>(): Model<
   Value | undefined,

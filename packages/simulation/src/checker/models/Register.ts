@@ -5,7 +5,6 @@ import { impossible, type Model } from "../Model.ts"
  * The values that a register may hold. They are compared like the keys of a `Map`.
  *
  * @category models
- * @since 0.1.0
  */
 export type Primitive = string | number | bigint | boolean | null | undefined
 
@@ -13,7 +12,6 @@ export type Primitive = string | number | bigint | boolean | null | undefined
  * An operation on the register.
  *
  * @category models
- * @since 0.1.0
  */
 export type Input<Value extends Primitive> =
   | { readonly kind: "read" }
@@ -24,7 +22,6 @@ export type Input<Value extends Primitive> =
  * A read returns the value, and a compare-and-set whether it succeeded. The output of a write is ignored.
  *
  * @category models
- * @since 0.1.0
  */
 export type Output<Value extends Primitive> = Value | boolean | undefined
 
@@ -36,7 +33,6 @@ const sameValueZero = (left: unknown, right: unknown): boolean =>
  * One register: a read returns the last value written.
  *
  * @category constructors
- * @since 0.1.0
  */
 export const model = <Value extends Primitive>(
   initial: Value

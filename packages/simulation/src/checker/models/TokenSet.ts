@@ -5,7 +5,6 @@ import { impossible, type Model } from "../Model.ts"
  * An operation on the set.
  *
  * @category models
- * @since 0.1.0
  */
 export type Input<Token> =
   | { readonly kind: "add" | "remove" | "has"; readonly token: Token }
@@ -15,7 +14,6 @@ export type Input<Token> =
  * `has` returns whether the token is present, and `read` all tokens in any order. Other outputs are ignored.
  *
  * @category models
- * @since 0.1.0
  */
 export type Output<Token> = boolean | ReadonlyArray<Token> | undefined
 
@@ -25,7 +23,6 @@ export type Output<Token> = boolean | ReadonlyArray<Token> | undefined
  * The state is a bitset with one bit per token seen, so it is cheap to copy and compare.
  *
  * @category constructors
- * @since 0.1.0
  */
 export const model = <Token extends string | number>(): Model<
   bigint,

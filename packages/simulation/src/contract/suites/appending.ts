@@ -4,14 +4,22 @@
  * `leader` and `other` are one log as seen from two nodes.
  */
 import * as Effect from "effect/Effect"
-import { append, barrier, encodeText, deduplicate, read, withRetry, textsOf } from "../log.ts"
+import {
+  append,
+  barrier,
+  encodeText,
+  deduplicate,
+  read,
+  withRetry,
+  textsOf
+} from "../protocol/log.ts"
 import {
   type Engine,
   type ContractTest,
   contractTest,
   assert,
   assertEqual
-} from "../ContractTest.ts"
+} from "../protocol/ContractTest.ts"
 
 export const appendTests = <R>({ open }: Engine<R>): ReadonlyArray<ContractTest<R>> => [
   contractTest("[RL1] indices grow by one, and two readers see the same entries", function* () {

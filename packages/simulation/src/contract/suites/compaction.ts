@@ -1,5 +1,5 @@
 /** Contract tests for log compaction (`trim`). */
-import { Compacted, LogIndex } from "@distri/core/log/ReplicatedLog"
+import { Compacted, LogIndex } from "@distri/log/protocol/ReplicatedLog"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
 import * as Stream from "effect/Stream"
@@ -13,14 +13,14 @@ import {
   withRetry,
   textsOf,
   writeSnapshot
-} from "../log.ts"
+} from "../protocol/log.ts"
 import {
   type Engine,
   type ContractTest,
   contractTest,
   assert,
   assertEqual
-} from "../ContractTest.ts"
+} from "../protocol/ContractTest.ts"
 
 export const compactionTests = <R>({ open }: Engine<R>): ReadonlyArray<ContractTest<R>> => [
   contractTest("[RL6] a reader that needs compacted entries fails with Compacted", function* () {

@@ -4,19 +4,27 @@
  * `leader` and `other` are one log as seen from two nodes. The helpers `append` and `barrier` retry, unlike
  * a direct call of `log.append` or `log.barrier`.
  */
-import { Unavailable } from "@distri/core/log/ReplicatedLog"
+import { Unavailable } from "@distri/log/protocol/ReplicatedLog"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import * as Scope from "effect/Scope"
-import { append, barrier, encodeText, deduplicate, read, withRetry, textsOf } from "../log.ts"
+import {
+  append,
+  barrier,
+  encodeText,
+  deduplicate,
+  read,
+  withRetry,
+  textsOf
+} from "../protocol/log.ts"
 import {
   type Engine,
   type ContractTest,
   contractTest,
   assert,
   assertEqual
-} from "../ContractTest.ts"
+} from "../protocol/ContractTest.ts"
 
 export const lifecycleTests = <R>({ open, reopen }: Engine<R>): ReadonlyArray<ContractTest<R>> => [
   contractTest(

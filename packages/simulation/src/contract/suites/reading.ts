@@ -3,17 +3,17 @@
  *
  * `leader` and `other` are one log as seen from two nodes.
  */
-import { consume, entryMaxBytes, LogIndex } from "@distri/core/log/ReplicatedLog"
+import { consume, entryMaxBytes, LogIndex } from "@distri/log/protocol/ReplicatedLog"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
-import { append, barrier, deduplicate, read, textsOf } from "../log.ts"
+import { append, barrier, deduplicate, read, textsOf } from "../protocol/log.ts"
 import {
   type Engine,
   type ContractTest,
   contractTest,
   assert,
   assertEqual
-} from "../ContractTest.ts"
+} from "../protocol/ContractTest.ts"
 
 export const readTests = <R>({ open, setTime }: Engine<R>): ReadonlyArray<ContractTest<R>> => [
   contractTest(

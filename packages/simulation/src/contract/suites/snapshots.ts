@@ -5,14 +5,14 @@ import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
-import { append, encodeText, bytesEqual, withRetry, writeSnapshot } from "../log.ts"
+import { append, encodeText, bytesEqual, withRetry, writeSnapshot } from "../protocol/log.ts"
 import {
   type Engine,
   type ContractTest,
   contractTest,
   assert,
   assertEqual
-} from "../ContractTest.ts"
+} from "../protocol/ContractTest.ts"
 
 export const snapshotTests = <R>({ open }: Engine<R>): ReadonlyArray<ContractTest<R>> => [
   contractTest("[RL11] a snapshot reads back byte for byte, from any offset", function* () {

@@ -1,5 +1,5 @@
-import * as Address from "@distri/core/transport/Address"
-import { Transport } from "@distri/core/transport/Transport"
+import * as Address from "@distri/rpc/transport/Address"
+import { Transport } from "@distri/rpc/transport/Transport"
 import * as Effect from "effect/Effect"
 import * as assert from "./assert.ts"
 import { type Test, anyPort } from "./harness.ts"

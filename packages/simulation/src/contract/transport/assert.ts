@@ -1,5 +1,5 @@
 /** The assertions of the transport's contract tests, which run under any test runner. */
-import { assert as ok } from "../ContractTest.ts"
+import { assert as ok } from "../protocol/ContractTest.ts"
 
 export { ok }
 

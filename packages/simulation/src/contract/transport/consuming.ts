@@ -1,4 +1,4 @@
-import { type Connection, Transport, consume } from "@distri/core/transport/Transport"
+import { type Connection, Transport, consume } from "@distri/rpc/transport/Transport"
 import * as Cause from "effect/Cause"
 import * as Data from "effect/Data"
 import * as Deferred from "effect/Deferred"

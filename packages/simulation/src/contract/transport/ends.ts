@@ -1,4 +1,4 @@
-import * as TransportLimits from "@distri/core/transport/TransportLimits"
+import * as TransportLimits from "@distri/rpc/transport/TransportLimits"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"

@@ -1,4 +1,4 @@
-import { Transport } from "@distri/core/transport/Transport"
+import { Transport } from "@distri/rpc/transport/Transport"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"

@@ -1,6 +1,6 @@
 /** Fixtures shared by the transport contract tests. */
-import * as Address from "@distri/core/transport/Address"
-import { type Connection, Transport } from "@distri/core/transport/Transport"
+import * as Address from "@distri/rpc/transport/Address"
+import { type Connection, Transport } from "@distri/rpc/transport/Transport"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import type * as Layer from "effect/Layer"

@@ -1,5 +1,5 @@
 /** The platform's clocks, as the clocks of the calling process. */
-import { currentThread } from "../native/threadCode.ts"
+import { currentThread } from "./threadCode.ts"
 import type { SimProcess } from "../SimProcess.ts"
 import { active, replace, type Replacement, replaceValue } from "./replace.ts"
 

@@ -4,7 +4,7 @@
  * The platform still computes each result. The run stands still meanwhile, so it takes no simulated time.
  */
 import nodeCrypto from "node:crypto"
-import { currentThread, runOnPlatform } from "../native/threadCode.ts"
+import { currentThread, runOnPlatform } from "./threadCode.ts"
 import type { SimProcess } from "../SimProcess.ts"
 import { type AnyFunction, replace, type Replacement } from "./replace.ts"
 

@@ -1,7 +1,7 @@
 /** Sends the requests of `fetch` to a function of the test, with delays and failures from the seed (SIM17). */
 import type * as Context from "effect/Context"
 import { Random } from "../../random/Random.ts"
-import { currentThread } from "../native/threadCode.ts"
+import { currentThread } from "./threadCode.ts"
 import type { SimProcess } from "../SimProcess.ts"
 import { callingContext } from "./microtasks.ts"
 import { replace } from "./replace.ts"

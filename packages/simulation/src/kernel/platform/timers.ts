@@ -1,7 +1,7 @@
 /** The platform's timers, as timers of the calling process. */
 import timers from "node:timers"
 import timerPromises from "node:timers/promises"
-import { bindToThread } from "../native/threadCode.ts"
+import { bindToThread } from "./threadCode.ts"
 import type { SimProcess } from "../SimProcess.ts"
 import type { Timer } from "../TimerHeap.ts"
 import { type AnyFunction, replace, type Replacement } from "./replace.ts"

@@ -1,5 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
-import { atomicBatches } from "../../../src/consensus/invariants/atomicBatches.ts"
+import { atomicBatches } from "./atomicBatches.ts"
 import { batch, entries, entry, HandMade } from "../HandMade.ts"
 
 describe("atomicBatches", () => {

@@ -1,5 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
-import { boundedQueues } from "../../../src/consensus/invariants/boundedQueues.ts"
+import { boundedQueues } from "./boundedQueues.ts"
 import { entries, entry, HandMade } from "../HandMade.ts"
 
 describe("boundedQueues", () => {

@@ -1,5 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
-import { commitByCounting } from "../../../src/consensus/invariants/commitByCounting.ts"
+import { commitByCounting } from "./commitByCounting.ts"
 import { HandMade } from "../HandMade.ts"
 
 describe("commitByCounting", () => {

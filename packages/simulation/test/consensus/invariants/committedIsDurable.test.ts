@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { withVoters } from "@distri/raft/membership/Configuration"
-import { committedIsDurable } from "../../../src/consensus/invariants/committedIsDurable.ts"
+import { committedIsDurable } from "./committedIsDurable.ts"
 import { entries, HandMade } from "../HandMade.ts"
 
 describe("committedIsDurable", () => {

@@ -1,5 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
-import { electionSafety } from "../../../src/consensus/invariants/electionSafety.ts"
+import { electionSafety } from "./electionSafety.ts"
 import { HandMade } from "../HandMade.ts"
 
 describe("electionSafety", () => {

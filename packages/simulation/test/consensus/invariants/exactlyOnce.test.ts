@@ -1,5 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
-import { exactlyOnce } from "../../../src/consensus/invariants/exactlyOnce.ts"
+import { exactlyOnce } from "./exactlyOnce.ts"
 import { command, HandMade, operation } from "../HandMade.ts"
 
 describe("exactlyOnce", () => {

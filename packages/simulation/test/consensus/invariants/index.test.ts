@@ -1,5 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
-import { invariants } from "../../../src/consensus/invariants/index.ts"
+import { invariants } from "./index.ts"
 
 describe("invariants", () => {
   it("cover every rule that can be checked after a single event", () => {

@@ -1,5 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
-import { leaderAppendOnly } from "../../../src/consensus/invariants/leaderAppendOnly.ts"
+import { leaderAppendOnly } from "./leaderAppendOnly.ts"
 import { entry, HandMade } from "../HandMade.ts"
 
 describe("leaderAppendOnly", () => {

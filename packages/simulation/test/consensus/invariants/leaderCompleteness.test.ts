@@ -1,5 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
-import { leaderCompleteness } from "../../../src/consensus/invariants/leaderCompleteness.ts"
+import { leaderCompleteness } from "./leaderCompleteness.ts"
 import { HandMade } from "../HandMade.ts"
 
 describe("leaderCompleteness", () => {

@@ -1,5 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
-import { logMatching } from "../../../src/consensus/invariants/logMatching.ts"
+import { logMatching } from "./logMatching.ts"
 import { entries, entry, HandMade } from "../HandMade.ts"
 
 describe("logMatching", () => {

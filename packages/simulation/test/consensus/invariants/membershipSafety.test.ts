@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { withVoters } from "@distri/raft/membership/Configuration"
-import { membershipSafety } from "../../../src/consensus/invariants/membershipSafety.ts"
+import { membershipSafety } from "./membershipSafety.ts"
 import { entry, HandMade } from "../HandMade.ts"
 
 describe("membershipSafety", () => {

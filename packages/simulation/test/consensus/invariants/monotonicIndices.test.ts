@@ -1,5 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
-import { monotonicIndices } from "../../../src/consensus/invariants/monotonicIndices.ts"
+import { monotonicIndices } from "./monotonicIndices.ts"
 import { entries, HandMade, type HandNode } from "../HandMade.ts"
 
 describe("monotonicIndices", () => {

@@ -1,5 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
-import { noCampaignUnapplied } from "../../../src/consensus/invariants/noCampaignUnapplied.ts"
+import { noCampaignUnapplied } from "./noCampaignUnapplied.ts"
 import { entries, entry, HandMade } from "../HandMade.ts"
 
 describe("noCampaignUnapplied", () => {

@@ -1,5 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
-import { oneVotePerTerm } from "../../../src/consensus/invariants/oneVotePerTerm.ts"
+import { oneVotePerTerm } from "./oneVotePerTerm.ts"
 import { HandMade, type HandNode } from "../HandMade.ts"
 
 describe("oneVotePerTerm", () => {

@@ -1,5 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
-import { promisesAfterPersist } from "../../../src/consensus/invariants/promisesAfterPersist.ts"
+import { promisesAfterPersist } from "./promisesAfterPersist.ts"
 import { entries, HandMade } from "../HandMade.ts"
 
 describe("promisesAfterPersist", () => {

@@ -1,5 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
-import { readsAreFresh } from "../../../src/consensus/invariants/readsAreFresh.ts"
+import { readsAreFresh } from "./readsAreFresh.ts"
 import { HandMade, operation } from "../HandMade.ts"
 
 describe("readsAreFresh", () => {

@@ -1,5 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
-import { snapshotEqualsReplay } from "../../../src/consensus/invariants/snapshotEqualsReplay.ts"
+import { snapshotEqualsReplay } from "./snapshotEqualsReplay.ts"
 import { command, HandMade } from "../HandMade.ts"
 
 describe("snapshotEqualsReplay", () => {

@@ -1,5 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
-import { stateMachineSafety } from "../../../src/consensus/invariants/stateMachineSafety.ts"
+import { stateMachineSafety } from "./stateMachineSafety.ts"
 import { entry, HandMade } from "../HandMade.ts"
 
 describe("stateMachineSafety", () => {

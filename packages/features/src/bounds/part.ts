@@ -1,0 +1,76 @@
+/** Adds to a node the background work of its bounded collections, and the services of `distri db keep`. */
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import type { Any } from "@distri/database/collection/schema/Definition"
+import * as Bounds from "@distri/database/node/bounds/bounds"
+import * as Host from "@distri/functions/Host"
+import * as LocalMutations from "@distri/functions/node/LocalMutations"
+import * as LocalQueries from "@distri/functions/node/LocalQueries"
+import { Halt } from "@distri/rpc/base/Halt"
+import { ApplyBound, ListBounds } from "./BoundServices.ts"
+import type { NodePart } from "../node/NodePart.ts"
+import { ActionRefused } from "../node/OperatorError.ts"
+import * as Agreement from "../upgrades/agreement.ts"
+import { apply } from "./apply.ts"
+import { checkBound } from "./fields.ts"
+import { keepTrimmed } from "./trimmer.ts"
+
+export const partsFor = (
+  collections: ReadonlyArray<Any> | undefined,
+  node: string
+): Array<NodePart> => {
+  const bounded = [...new Set([collections ?? []].flat())].filter((each) => each?.declaredBound)
+  if (bounded.length === 0) return []
+  bounded.forEach(checkBound)
+  const handlers = Layer.unwrap(start(bounded, node)) as never
+  return [{ services: [ListBounds, ApplyBound], collections: [], handlers }]
+}
+
+const declaredBy = ({ declaredBound }: Any) => Bounds.describeBound(declaredBound!)
+
+const start = Effect.fnUntraced(function* (bounded: ReadonlyArray<Any>, node: string) {
+  const host = yield* Host.make(node)
+  const { guard } = yield* Halt
+  const runners = { host, mutations: yield* LocalMutations.make, queries: yield* LocalQueries.make }
+  for (const task of keepTrimmed(runners, bounded)) yield* Effect.forkScoped(guard(task))
+  const findDissent = yield* Agreement.make(node, {
+    noun: "bound or none",
+    agrees: (call, definition) =>
+      Effect.map(call(ListBounds, undefined), (all) =>
+        all.some(
+          (it) => it.collection === definition.collection && it.declared === declaredBy(definition)
+        )
+      )
+  })
+  const statusOf = (definition: Any) => {
+    const bound = Bounds.inForce(host.current(), definition)
+    const inForce = bound ? Bounds.describeBound(bound) : null
+    return { collection: definition.collection, declared: declaredBy(definition), inForce }
+  }
+  const applyIfAgreed = Effect.fnUntraced(function* ({
+    collection,
+    force,
+    isDryRun
+  }: (typeof ApplyBound.payloadSchema)["Type"]) {
+    const definition = bounded.find((it) => it.collection === collection)
+    if (definition === undefined)
+      return yield* Effect.fail(
+        `${node} declares no bound for "${collection}"; finish the deploy first`
+      )
+    const dissent = force || isDryRun ? [] : yield* findDissent(definition)
+    if (dissent.length > 0)
+      return yield* Effect.fail(
+        `the bound of "${collection}" is not applied, because ${dissent.join(", ")}; finish the deploy first, or use --force`
+      )
+    return yield* apply(runners, definition, isDryRun)
+  })
+  return Layer.mergeAll(
+    ListBounds.toLayer(() => Effect.map(Effect.ignore(host.latest), () => bounded.map(statusOf))),
+    ApplyBound.toLayer((request) =>
+      Effect.mapError(
+        applyIfAgreed(request),
+        (error) => new ActionRefused({ message: Object(error).message ?? String(error) })
+      )
+    )
+  )
+})

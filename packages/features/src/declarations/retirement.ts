@@ -1,0 +1,116 @@
+/** Retires the recorded releases that no running node declares any more (DB21). */
+import * as Effect from "effect/Effect"
+import * as Latch from "effect/Latch"
+import type { State } from "@distri/store/state/State"
+import type { Any } from "@distri/database/collection/schema/Definition"
+import { isLogFault } from "@distri/log/leaderTask"
+import { ReplicatedLog } from "@distri/log/protocol/ReplicatedLog"
+import { ListDeclarations } from "./DeclarationServices.ts"
+import * as RunningNodes from "../node/runningNodes.ts"
+import {
+  identify,
+  isAdmitted,
+  type Release as Recorded,
+  releasesIn,
+  unrecordedId
+} from "./records.ts"
+import * as Release from "./release.ts"
+
+/** The only node of a later release may just be restarting. */
+const restartMs = 30_000
+
+/** Makes the watcher that runs for as long as the node does. `hasDecided` opens after its first decision. */
+export const make = Effect.fnUntraced(function* (
+  node: Release.Node,
+  definitions: ReadonlyArray<Any>
+) {
+  const { host } = node
+  const ownIds = definitions.map((each) => identify(host, each).id)
+  const hasDecided = Latch.makeUnsafe()
+  const { leads } = yield* ReplicatedLog
+  const mayMissNodes = yield* RunningNodes.makeMayMissNodes(host, false)
+  const survey = yield* RunningNodes.makeSurvey(host.node, (call) =>
+    RunningNodes.ifNotOffered(call(ListDeclarations, undefined), [unrecordedId])
+  )
+  const isInTransition = (definition: Any) =>
+    !isAdmitted(host, definition) ||
+    releasesIn(host.current(), definition).some(
+      ({ id, isPaused }) => isPaused || !ownIds.includes(id)
+    )
+  /** By release: since when no node has declared it. */
+  let absentSinceMs = new Map<string, number>()
+
+  /** Returns whether only a change of the nodes can lead to another decision. */
+  const decide = Effect.gen(function* () {
+    if (!definitions.some(isInTransition)) return true
+    // Before the survey: a node that it misses has started later, and records its release again.
+    const state = yield* host.latest
+    const [isUnsure, isLeader] = [yield* mayMissNodes, yield* leads]
+    const { isComplete, voices } = yield* survey
+    const isSilent = voices.some(({ isLeaving, reply }) => !isLeaving && reply === undefined)
+    const running = new Set([...ownIds, ...voices.flatMap(({ reply }) => reply ?? [])])
+    const earlier = absentSinceMs
+    absentSinceMs = new Map()
+    let isDecided = true
+    for (const definition of definitions.filter(isInTransition)) {
+      // The others have taken this node for stopped.
+      if (!isAdmitted(host, definition, state)) yield* Release.record(host, definition, true)
+      const releases = releasesIn(state, definition)
+      const ids = releases.map(({ id }) => id)
+      const isLater = (id: string) => ids.indexOf(id) > ids.indexOf(identify(host, definition).id)
+      const absent = isSilent ? [] : ids.filter((id) => !running.has(id))
+      const isEarly = isUnsure && wouldLose(node, state, definition, absent)
+      isDecided &&= !isEarly
+      const retired = (isEarly ? [] : absent).filter((id) => {
+        const sinceMs = earlier.get(id) ?? host.elapsedMs()
+        const waits =
+          isLater(id) && Latch.isOpen(hasDecided) && host.elapsedMs() - sinceMs < restartMs
+        if (waits) absentSinceMs.set(id, sinceMs)
+        return !waits
+      })
+      const remaining = releases.filter(({ id }) => !retired.includes(id))
+      // A node that does not answer may have stopped, and what its expiry deletes is lost. A follower that has just
+      // started leaves that to the others, but a leader that has just started may be the only one to notice.
+      const follow = (release: Recorded) => {
+        if (running.has(release.id))
+          return release.isPaused ? Release.resume(node, definition, release) : Effect.void
+        const pauses = !isUnsure || (isLeader && isLater(release.id))
+        return pauses ? Release.pause(node, definition, release) : Effect.void
+      }
+      yield* (isEarly ? Effect.void : Release.retire(node, definition, retired)).pipe(
+        Effect.andThen(Effect.forEach(remaining, follow)),
+        Effect.catchIf((error) => !isLogFault(error), logKept(definition))
+      )
+    }
+    if (!isDecided) return false
+    hasDecided.openUnsafe()
+    return isComplete && absentSinceMs.size === 0
+  })
+
+  return { hasDecided, watch: watchNodes(decide, hasDecided) }
+})
+
+/** If only the record changes, a node that the survey has missed just records its release again. */
+const wouldLose = (node: Release.Node, state: State, definition: Any, absent: Array<string>) =>
+  absent.length > 0 &&
+  (releasesIn(state, definition).some(({ id, isPaused }) => isPaused && absent.includes(id)) ||
+    Release.wouldChange(node, state, definition, absent))
+
+const watchNodes = Effect.fnUntraced(function* <E, R>(
+  decide: Effect.Effect<boolean, E, R>,
+  hasDecided: Latch.Latch
+) {
+  const hasChanged = Latch.makeUnsafe()
+  yield* RunningNodes.onChange(hasChanged)
+  for (;;) {
+    hasChanged.closeUnsafe()
+    const isSettled = yield* Effect.orElseSucceed(decide, () => false)
+    if (isSettled) hasDecided.openUnsafe()
+    yield* isSettled ? hasChanged.await : Effect.timeoutOption(hasChanged.await, "500 millis")
+  }
+})
+
+const logKept =
+  ({ collection }: Any) =>
+  ({ message }: Error) =>
+    Effect.logError(`"${collection}" keeps the definition of a stopped release: ${message}`)

@@ -1,0 +1,153 @@
+/** Enforces the option `limit` for the whole cloud: finds the keys of a call, and has `counters.ts` count it. */
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import { Database } from "@distri/database/node/Database"
+import type { FunctionHost } from "@distri/database/node/FunctionHost"
+import * as KeyedOutcomes from "@distri/functions/mutations/keyedOutcomes"
+import * as Outcomes from "@distri/functions/mutations/outcomes"
+import { Keyring } from "@distri/functions/Keyring"
+import { keyDigest } from "@distri/rpc/base/keyDigest"
+import { millisOf } from "@distri/rpc/base/millisOf"
+import type { Identity } from "@distri/rpc/request/Access"
+import { mayVouch } from "@distri/rpc/server/intercept"
+import {
+  addressHeader,
+  type CountCall,
+  isByAddress,
+  type Limit,
+  Limiter,
+  listOf
+} from "@distri/rpc/service/Limit"
+import { redirect, type Request } from "@distri/rpc/request/RequestContext"
+import { TooManyCalls } from "@distri/rpc/request/RpcError"
+import * as Service from "@distri/rpc/service/Service"
+import { describe } from "@distri/rpc/base/Verdict"
+import { makeDecide } from "./counters.ts"
+import type * as Tallies from "./tallies.ts"
+
+export const layer = (self: string) =>
+  Layer.effect(
+    Limiter,
+    Effect.gen(function* () {
+      const { host } = yield* Database
+      const keyring = yield* Keyring
+      const decide = yield* makeDecide(self)
+      return (service, limits) => countCalls(service, listOf(limits), decide, host!, keyring)
+    })
+  )
+
+const countCalls = (
+  service: Service.Any,
+  limits: ReadonlyArray<Limit>,
+  decide: Tallies.Decide,
+  host: FunctionHost,
+  keyring: Keyring
+): CountCall => {
+  const name = service._tag
+  const counts = countsOf(name, limits)
+  const { isUserOptional, kind } = Service.optionsOf(service)
+  const isMutation = kind === "mutation"
+  let hasWarned = false
+
+  return Effect.fnUntraced(function* (payload, request, identity, userId) {
+    const { idempotencyKey, sent } = request
+    const callId =
+      isMutation && idempotencyKey !== undefined
+        ? Outcomes.callIdOf(
+            service,
+            payload,
+            sent ? { idempotencyKey, sent } : { idempotencyKey },
+            userId,
+            keyring
+          )
+        : undefined
+    // Middleware could change the payload in place.
+    if (callId && service.middlewares.size === 0)
+      Outcomes.noteCallId({ id: callId, request, payload, userId })
+    const hasEnded = () =>
+      Effect.mapEager(
+        Outcomes.recall(host, host.current(), callId!),
+        (state) => Outcomes.statusOf(state, callId!)._tag === "Ended"
+      )
+    if (callId && (yield* hasEnded())) return
+    const address = addressOf(service, request, identity)
+    const origin = address ?? (identity._tag === "Client" ? identity.id : identity._tag)
+    const id = callId ? KeyedOutcomes.macOf(callId) : ""
+    let retryAfterMs = 0
+    for (const { by, calls, guestKeyOf, keyOf, perMs } of counts) {
+      const isGuest = !by && isUserOptional && userId === undefined
+      const key = isGuest ? guestKeyOf(origin) : keyOf(payload, userId, origin)
+      retryAfterMs = yield* decide(key, { calls, perMs, id })
+      if (retryAfterMs === 0) continue
+      if ((isGuest || by === "address") && address === undefined && !hasWarned) {
+        hasWarned = true
+        yield* warnOfNoAddress(name)
+      }
+      break
+    }
+    if (retryAfterMs === 0) return
+    if (callId) {
+      // This replica may lack the outcome of an earlier attempt (RT3).
+      yield* host.latest.pipe(Effect.catch(({ message }) => redirect(message)))
+      if (yield* hasEnded()) return
+    }
+    return yield* new TooManyCalls({ service: name, retryAfterMs })
+  })
+}
+
+/**
+ * The limits in the order in which they count a call, until one refuses it (RT11). So a blocked address uses up
+ * nothing of an account, nor a burst the calls of a day.
+ */
+const countsOf = (name: string, limits: ReadonlyArray<Limit>) =>
+  limits
+    .map((limit) => ({ ...limit, isAddress: isByAddress(limit), perMs: millisOf(limit.per) }))
+    .toSorted((one, other) => +other.isAddress - +one.isAddress || one.perMs - other.perMs)
+    .map(({ by, calls, isAddress, perMs }, at, all) => {
+      const rank =
+        at - all.findIndex((each) => each.isAddress === isAddress && each.perMs === perMs)
+      // No two limits share a key. A limit keeps the key that it has alone, if it is the first of its kind.
+      const suffix = isAddress ? ["address", rank] : rank > 0 ? [rank] : []
+      // With the period in the key, nodes that differ in it do not discard each other's calls.
+      const digestOf = cached((key) => keyDigest(name, perMs, key ?? null, ...suffix))
+      const keyOf = (payload: unknown, userId: string | undefined, origin: string) => {
+        const key = by === "address" ? origin : by ? checked(name, by(payload as never)) : userId
+        return digestOf(key)
+      }
+      // A user's id may look like an address.
+      const guestKeyOf = cached((origin) => keyDigest(name, perMs, origin!, "guest", rank))
+      return { by, calls, guestKeyOf, keyOf, perMs }
+    })
+
+const [cachedKeysMax, cachedLengthMax] = [5000, 128]
+
+const cached = (digestOf: (key: string | undefined) => string) => {
+  const digests = new Map<string | undefined, string>()
+  return (key: string | undefined): string => {
+    let digest = digests.get(key)
+    if (digest !== undefined) return digest
+    if (digests.size >= cachedKeysMax) digests.clear()
+    digest = digestOf(key)
+    if ((key?.length ?? 0) <= cachedLengthMax) digests.set(key, digest)
+    return digest
+  }
+}
+
+const checked = (name: string, key: unknown) => {
+  if (typeof key === "string" || typeof key === "number") return String(key)
+  throw new TypeError(
+    `by in the limit of ${name} has to return a string or a number, and returned ${describe(key)}`
+  )
+}
+
+/** The address that the caller names, if it may vouch for the service's user; without one, if it has a key (RT10). */
+const addressOf = (service: Service.Any, { headers, isLocal }: Request, identity: Identity) => {
+  const { user } = Service.optionsOf(service)
+  const mayName = isLocal || (user ? mayVouch(identity, user.trust) : identity._tag !== "Anonymous")
+  return mayName ? headers?.[addressHeader] : undefined
+}
+
+const warnOfNoAddress = (name: string) =>
+  Effect.logWarning(
+    `the limit by address of ${name} refused a call without an address, and all such calls of a caller share one count. A gateway names the address if its program has this limit, and its key is in the user's trust; a handler or a client has to set the header ${addressHeader}`
+  )

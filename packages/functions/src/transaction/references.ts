@@ -1,0 +1,185 @@
+/** Enforces references (foreign keys) in a transaction: checks each write, and cascades its deletes (RF2 to RF4). */
+import * as Arr from "effect/Array"
+import * as Effect from "effect/Effect"
+import { getCollection } from "@distri/store/apply/Draft"
+import { pageMax } from "@distri/store/command/Limits"
+import type { Any } from "@distri/database/collection/schema/Definition"
+import { foreignLinks } from "@distri/database/node/referenceRecords"
+import type { DbError, DbOperation } from "../DbWrite.ts"
+import * as Limits from "../limits.ts"
+import * as Cascade from "../references/cascade.ts"
+import * as Checks from "../references/checks.ts"
+import { linksTo, referring } from "../references/edges.ts"
+import { Notices } from "../references/notices.ts"
+import { orphansAt } from "../references/orphans.ts"
+import { addedIn } from "../references/reuse.ts"
+import { keptIn } from "../references/storage.ts"
+import type { Applied } from "./apply.ts"
+import type { Transaction } from "./Transaction.ts"
+import * as Walks from "./walk.ts"
+
+/** What the references of one transaction have used of its limits. */
+export class Usage {
+  /** The documents whose existence the commit validates, as `collection/id`. */
+  readonly ids = new Set<string>()
+  readonly cascades: Cascade.Used = { documents: 0, searches: 0 }
+  readonly walks = new Walks.Used()
+  chosenIds = 0
+  hasReadNotices = false
+}
+
+/** Each write under a chosen id costs a search. After this many, a transaction depends on all deletes instead. */
+const chosenIdsMax = 100
+/** Each orphan that holds a key costs a retry of the whole write. */
+const holdersMax = 4
+
+/** The searches which found that no `refuse` reference blocks a delete. */
+export type Walk = ReadonlyArray<Checks.Walked> | void
+
+/** A commit can detect that a cascade has begun only if the collection of its marker existed (RF11). */
+export const needsMarker = (tx: Transaction, { collection }: Any): boolean =>
+  tx.host.references.mayRefuseCascade(collection) && !keptIn(tx.draft.state)
+
+/** Likewise for the notices of direct deletes (RF9). */
+export const needsNotices = ({ references }: Transaction): boolean =>
+  references !== undefined && references.chosenIds >= chosenIdsMax && !references.hasReadNotices
+
+export const mayBreak = (tx: Transaction, applied: Applied): boolean =>
+  (hasReferences(tx, applied.definition) || foreignTo(tx, applied.definition).length > 0) &&
+  !Checks.keepsReferences(applied)
+
+export const check = (tx: Transaction, applied: Applied): Effect.Effect<Walk, DbError> => {
+  const { definition } = applied
+  const steps: Checks.Steps = {
+    get: (collection, id) => tx.get(collection, id),
+    source: tx.reader.source,
+    followCascades: tx.reader.followCascades,
+    dependOnIds: (target, ids) => dependOnIds(tx, target, ids),
+    visibleIn: (target) => tx.rules?.visibleIn(target) ?? Effect.undefined
+  }
+  const isReferenced =
+    tx.host.references.to(definition.collection).length + foreignTo(tx, definition).length > 0
+  return isReferenced ? checkBothWays(tx, applied, steps) : Checks.checkTargets(applied, steps)
+}
+
+const checkBothWays = Effect.fnUntraced(function* (
+  tx: Transaction,
+  applied: Applied,
+  steps: Checks.Steps
+) {
+  yield* Checks.checkReuse(applied, steps, uncascadedIn(tx, applied.definition))
+  yield* dependOnChosenIds(tx, applied)
+  yield* Checks.checkTargets(applied, steps)
+  return yield* Checks.checkRefusals(applied, steps)
+})
+
+/** Along a reference that this node lacks, its own deletes do not cascade (RF9). */
+const uncascadedIn = (tx: Transaction, definition: Any) =>
+  foreignTo(tx, definition).length === 0
+    ? []
+    : [...tx.host.uncommittedChanges(), ...tx.draft.changes].flatMap((each) =>
+        each.collection === definition.collection && each.kind === "deleted" ? each.id : []
+      )
+
+export const mayCascade = (tx: Transaction, { changes, definition }: Applied): boolean =>
+  changes.some(({ after }) => after === undefined) && hasReferences(tx, definition)
+
+/** Access rules do not restrict a cascade. */
+export const cascade = (tx: Transaction, { changes, definition }: Applied, walk: Walk) => {
+  const deleted = [...Checks.deletedIn(changes), ...Checks.evictedIn(changes)]
+  if (deleted.length === 0) return Effect.void
+  const steps: Cascade.Steps = {
+    used: usageOf(tx).cascades,
+    newId: tx.options.random.ulid,
+    source: tx.reader.source,
+    dependOn: (target, read) => tx.select(target, read),
+    write: (target, operations) => {
+      const batch = { _tag: "Batch", operations } as DbOperation
+      // The delete is already published, so the handler must not continue without its cascade.
+      return tx.open(target) ?? tx.storeUnchecked(target, batch).pipe(Effect.catch(tx.abort))
+    }
+  }
+  return Effect.flatMap(Cascade.cascade(steps, definition.collection, deleted), (hasRemainder) =>
+    hasRemainder && walk && walk.length > 0
+      ? Walks.dependOn(tx, usageOf(tx).walks, walk)
+      : Effect.void
+  )
+}
+
+/** If `storing` collides with a key that an unfinished cascade will free, frees that key now, and retries. */
+export const retryPastOrphans = <A>(
+  tx: Transaction,
+  definition: Any,
+  storing: Effect.Effect<A, DbError>,
+  holders = 0
+): Effect.Effect<A, DbError> => {
+  if (!hasReferences(tx, definition) || !keptIn(tx.draft.state)) return storing
+  return Effect.catchTag(storing, "DuplicateKey", (error) =>
+    Effect.gen(function* () {
+      const place = { collection: definition.collection, id: error.id }
+      const orphans = yield* orphansAt(tx.source())
+      if (!orphans?.concern(definition)) return yield* error
+      const stored = yield* tx.get(place.collection, place.id)
+      const shown = stored && (yield* orphans.correct(definition, stored))
+      if (shown === stored) return yield* error
+      if (holders === holdersMax) {
+        const value = `documents of "${place.collection}" that a cascade has yet to delete or clear still hold keys of this write in the index "${error.index}"; try again later`
+        return yield* Object.defineProperty(error, "message", { value })
+      }
+      const operation: DbOperation = shown
+        ? { _tag: "UpdateDocument", ...place, replace: shown.document }
+        : { _tag: "DeleteDocument", ...place }
+      yield* tx.store({ definition, operation, isCorrection: true })
+      return yield* retryPastOrphans(tx, definition, storing, holders + 1)
+    })
+  )
+}
+
+const hasReferences = ({ host: { references } }: Transaction, { collection }: Any) =>
+  references.from(collection).length > 0 || references.to(collection).length > 0
+
+const foreignTo = ({ draft, host }: Transaction, { collection }: Any) =>
+  foreignLinks(draft.state, host.references, collection)
+
+const usageOf = (tx: Transaction) => (tx.references ??= new Usage())
+
+/** Before the commit, another write may delete a document whose id this one has chosen, or add and delete it (RF9). */
+const dependOnChosenIds = (tx: Transaction, { changes, definition, operation }: Applied) => {
+  const added = addedIn(changes).filter((id) => id !== Object(operation).newId)
+  const isUpsert = operation._tag === "UpdateDocument" && operation.upsert === true
+  const links = isUpsert || added.length > 0 ? linksTo(tx.source(), definition.collection) : []
+  if (links.length === 0) return Effect.void
+  if (usageOf(tx).chosenIds++ >= chosenIdsMax) return dependOnAllDeletes(tx)
+  if (isUpsert && added.length === 0) return dependOnIds(tx, definition, [operation.id])
+  return Effect.forEach(links, (link) =>
+    Effect.flatMapEager(
+      tx.read({ ...referring(link, added), limit: 1 }, Limits.matches),
+      // Children that came before their parent do not show whether it has come and gone.
+      ({ matches }) => (matches.length > 0 ? dependOnAllDeletes(tx) : Effect.void)
+    )
+  )
+}
+
+/** Makes the commit fail if any cascade has been announced or has begun. */
+const dependOnAllDeletes = (tx: Transaction) => {
+  const [usage, { collection }] = [usageOf(tx), Notices]
+  if (usage.hasReadNotices || !getCollection(tx.draft, collection))
+    return tx.reader.followCascades()
+  usage.hasReadNotices = true
+  return Effect.andThen(
+    tx.reader.followCascades(),
+    tx.read({ collection, filter: {} }, Limits.matches)
+  )
+}
+
+/** Records only a count, so that updates of these documents do not conflict. */
+const dependOnIds = (tx: Transaction, definition: Any, ids: ReadonlyArray<string>) => {
+  const { collection } = definition
+  const known = usageOf(tx).ids
+  const fresh = ids.filter((id) => !tx.hasRead(collection, id) && !known.has(`${collection}/${id}`))
+  if (fresh.length === 0) return Effect.void
+  for (const id of fresh) known.add(`${collection}/${id}`)
+  return Effect.forEach(Arr.chunksOf(fresh, pageMax), ($in) =>
+    tx.select(definition, { collection, filter: { _id: { $in } }, count: true })
+  )
+}

@@ -1,0 +1,131 @@
+/**
+ * Splits the schemas of a service into the parts that are encoded separately. The items of a stream are sent
+ * in batches, separately from the payload and the result. The file also has two helpers for schema ASTs.
+ */
+import { memoize } from "effect/Function"
+import type * as Rpc from "effect/rpc/Rpc"
+import * as RpcSchema from "effect/rpc/RpcSchema"
+import * as Schema from "effect/Schema"
+import * as Struct from "effect/Struct"
+import * as SchemaAST from "effect/SchemaAST"
+import type * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+
+/** @category models */
+export interface Parts {
+  /** The payload without its input stream. */
+  readonly payload: Schema.Top
+  /** `Void` if the service returns a stream. */
+  readonly success: Schema.Top
+  /** Includes the errors of the output stream. */
+  readonly error: Schema.Top
+  /** An item of the input stream. */
+  readonly input?: Schema.Top
+  /** The payload field that holds the input stream. Absent if the stream is the whole payload, or a file. */
+  readonly inputField?: string
+  /** Set if the input stream is the bytes of a file. `payload` then has its name and type. */
+  readonly file?: FileSlot
+  /** An item of the output stream. */
+  readonly output?: Schema.Top
+  /** `undefined` for a service without streams. */
+  readonly streamKind: StreamKind | undefined
+}
+
+/** The place of a `Service.file` in a payload. @category models */
+export interface FileSlot {
+  /** Undefined if the file is the whole payload. */
+  readonly field: string | undefined
+  readonly bytesMax: number
+}
+
+/** Marks the schema of a file, with its `bytesMax`. */
+export const fileAnnotation = "distri/file"
+export const fileHead = { name: Schema.String, type: Schema.String }
+
+const fileSlotOf = ({ ast }: Schema.Top, field?: string): FileSlot | undefined => {
+  const bytesMax = ast.annotations?.[fileAnnotation]
+  const isPlain = ast.checks === undefined && !SchemaAST.isOptional(ast)
+  return typeof bytesMax === "number" && isPlain ? { field, bytesMax } : undefined
+}
+
+/** The directions in which a call streams. These strings are part of the protocol. @category models */
+export type StreamKind = "a stream in" | "a stream out" | "a stream in and out"
+
+/** @category constructors */
+export const streamKindOf = (hasInput: boolean, hasOutput: boolean): StreamKind | undefined => {
+  if (hasInput) return hasOutput ? "a stream in and out" : "a stream in"
+  return hasOutput ? "a stream out" : undefined
+}
+
+/**
+ * The stream kind as error messages show it. It is also sent on the wire, in a service's schema description
+ * (`Shape`).
+ *
+ * @category getters
+ */
+export const describeStreamKind = (streamKind: string | undefined): string =>
+  streamKind ?? "no stream"
+
+/** The parts of a service's schemas, computed once per service. @category getters */
+export const of = memoize((service: Rpc.AnyWithProps): Parts => {
+  const parts = { ...requestParts(service.payloadSchema), ...replyParts(service) }
+  return { ...parts, streamKind: streamKindOf("input" in parts, "output" in parts) }
+})
+
+/** In Effect's stream schema, `success` is the schema of one item. */
+const requestParts = (
+  payload: Schema.Top
+): Pick<Parts, "file" | "inputField" | "input" | "payload"> => {
+  if (RpcSchema.isStreamSchema(payload)) return { payload: Schema.Void, input: payload.success }
+  const { fields = {} } = payload as { readonly fields?: Record<string, Schema.Top> }
+  // The stream cannot be split off a class or a struct with checks: validating those needs every field.
+  const isPlainStruct = payload.ast._tag === "Objects" && payload.ast.checks === undefined
+  if (!isPlainStruct) return { payload }
+  const whole = fileSlotOf(payload)
+  if (whole) return { payload: Schema.Struct(fileHead), input: Schema.Uint8Array, file: whole }
+  for (const [inputField, schema] of Object.entries(fields)) {
+    const file = fileSlotOf(schema, inputField)
+    if (file)
+      return {
+        payload: Schema.Struct({ ...fields, [inputField]: Schema.Struct(fileHead) }),
+        input: Object(schema).fields.bytes.success,
+        file
+      }
+    if (RpcSchema.isStreamSchema(schema))
+      return {
+        payload: Schema.Struct(Struct.omit(fields, [inputField])),
+        input: schema.success,
+        inputField
+      }
+  }
+  return { payload }
+}
+
+/** The middleware of a service that declares an error. @category getters */
+export const fallibleMiddleware = ({ middlewares }: Rpc.AnyWithProps) =>
+  Array.from(middlewares ?? []).filter(({ error }) => error.ast._tag !== "Never")
+
+/** The errors of a service's handler and of its middleware, without those of its stream. @category getters */
+export const errorWithMiddleware = (service: Rpc.AnyWithProps): Schema.Top => {
+  const others = fallibleMiddleware(service).map(({ error }) => error)
+  return others.length === 0 ? service.errorSchema : Schema.Union([service.errorSchema, ...others])
+}
+
+const replyParts = (service: Rpc.AnyWithProps) => {
+  const { successSchema: success } = service
+  const error = errorWithMiddleware(service)
+  if (!RpcSchema.isStreamSchema(success)) return { success, error }
+  const combinedError =
+    error.ast._tag === "Never" ? success.error : Schema.Union([success.error, error])
+  return { success: Schema.Void, error: combinedError, output: success.success }
+}
+
+/** Whether an AST node accepts values of any type, like `Schema.Unknown`. Such values are sent as JSON. */
+export const isUntyped = ({ _tag }: { readonly _tag: unknown }): boolean =>
+  _tag === "Unknown" || _tag === "Any" || _tag === "ObjectKeyword"
+
+export { mapChildren } from "../../base/effectInternals.ts"
+
+/** Whether the effect is already a success, as a synchronous codec returns it, and so needs no fiber. */
+export const isSuccessExit = <A, E>(effect: Effect.Effect<A, E>): effect is Exit.Success<A> =>
+  Exit.isExit(effect) && Exit.isSuccess(effect)
