@@ -21,13 +21,15 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import { join, resolve } from "node:path"
+import * as Rpc from "effect/rpc/Rpc"
+import { HttpRouter } from "effect/http/HttpRouter"
 import { ClusterDistri } from "@distri/cluster"
 import { layerAllWorkers, layerNoRunner } from "@distri/cluster/WholeProgram"
 import { Client } from "@distri/core/Client"
 import { CloudNode } from "@distri/core/CloudNode"
 import type { CloudNodeOptions } from "@distri/core/cloud/options/CloudNodeOptions"
 import * as NodePart from "@distri/features/node/NodePart"
-import { tellSimulator } from "@distri/core/cloud/Simulator"
+import { type OpenRoutes, tellSimulator } from "@distri/core/cloud/Simulator"
 import { withDefaults } from "@distri/rpc/base/Options"
 import { Load } from "@distri/rpc/base/Load"
 import { StandIn } from "@distri/database/protocol/storage/Storage"
@@ -35,9 +37,7 @@ import { Gateway, type GatewayOptions } from "@distri/gateway"
 import type { User } from "@distri/gateway/GatewayOptions"
 import { checkExposed } from "@distri/gateway/Http"
 import { type Caller, callerOf } from "./caller.ts"
-import { checkedHandlers, checkedWorkers } from "./checkedLayers.ts"
-import { type AnyLayer, type Parts, partsOf } from "./parts.ts"
-import { openRoutes } from "./simulatedRoutes.ts"
+import { type AnyLayer, merged, type Parts, partsOf } from "./parts.ts"
 import type { Checked, NodeServices, Platform, Provided } from "./types.ts"
 import { checkOptions, type Options } from "./options.ts"
 
@@ -194,3 +194,102 @@ const gatewayLayer = (
     provide
   )
 }
+
+// Builds the handlers and the workers of an application, and names the slips that the compiler would have found.
+
+/** Effect keeps the handler of a service under this, followed by its name. */
+const handlerPrefix = Rpc.make("").key
+
+/** The keys of what exists only once the node runs. */
+const ofNode =
+  /^(@distri\/core\/(client\/|cloud\/|database\/|Topics)|effect\/(cluster|persistence|workflow)\/)/
+
+const isGuard = (key: string, all: ReadonlyMap<string, unknown>) =>
+  key.endsWith("/guard") && all.has(key.slice(0, -"/guard".length))
+
+const checkedHandlers = ({ handlers, served }: Parts, caller: Caller): AnyLayer =>
+  Layer.suspend(() => {
+    const found = new Map<string, { readonly path: string; readonly handler: unknown }>()
+    const record = (path: string, { mapUnsafe }: Context.Context<never>) => {
+      for (const [key, handler] of mapUnsafe) {
+        // An upload and a presence bring a query of their own.
+        if (!key.startsWith(handlerPrefix) || isGuard(key, mapUnsafe)) continue
+        const name = key.slice(handlerPrefix.length)
+        const first = found.get(key)
+        if (first !== undefined && first.handler !== handler)
+          throw caller.refusal(`${name} has two handlers, ${first.path} and ${path}; remove one`)
+        if (!served.some((service) => service.key === key))
+          throw caller.refusal(
+            `${name} has a handler, ${path}, and is not listed; export it from the module in api, or add it to api or internal`
+          )
+        found.set(key, { path, handler })
+      }
+    }
+    const requireAll = () => {
+      const name = served.find(({ key }) => !found.has(key))?._tag
+      if (name !== undefined)
+        throw caller.refusal(`${name} has no handler; add ${name}.toLayer(...) to handlers`)
+    }
+    const layers = Array.from(handlers, ([layer, path]) =>
+      explained(layer, caller, (key) =>
+        ofNode.test(key)
+          ? `${path} needs a running node, so it belongs in workers`
+          : lacks(path, key)
+      ).pipe(Layer.tap((context) => Effect.sync(() => record(path, context))))
+    )
+    return Layer.tap(merged(layers), () => Effect.sync(requireAll))
+  })
+
+const checkedWorkers = ({ workers }: Parts, caller: Caller): AnyLayer =>
+  merged(
+    Array.from(workers, ([layer, path]) =>
+      explained(layer, caller, (key) =>
+        ofNode.test(key) ? `${path} needs the runner; remove work: false` : lacks(path, key)
+      )
+    )
+  )
+
+const lacks = (path: string, key: string) => `${path} needs ${key}; add its layer to provide`
+
+/** Replaces the error for a missing service, which speaks of layers. */
+const explained = (layer: AnyLayer, caller: Caller, explain: (key: string) => string): AnyLayer =>
+  Layer.fromBuild((memoMap, scope) =>
+    Effect.catchDefect(Layer.buildWithMemoMap(layer, memoMap, scope), (defect) => {
+      const key = String(Object(defect).key)
+      const isMissing = Context.isServiceNotFoundError(defect) || ofNode.test(key)
+      return Effect.die(isMissing ? caller.refusal(explain(key)) : defect)
+    })
+  )
+
+/**
+ * Lets `distri check` find the routes of an application, and send requests to them (SIM69).
+ *
+ * `gatewayWith` makes the application's gateway with other routes.
+ */
+const openRoutes = (routes: AnyLayer, gatewayWith: (routes: AnyLayer) => Layer.Any) =>
+  Effect.gen(function* () {
+    const names: Array<string> = []
+    const noting = Layer.effect(
+      HttpRouter,
+      HttpRouter.useSync((router) => listing(router, names))
+    )
+    const context = yield* Layer.build(
+      gatewayWith(Layer.provide(routes, noting)) as Layer.Layer<Gateway>
+    )
+    const { fetch, url } = Context.get(context, Gateway)
+    return { names, send: (path: string, init: object) => fetch!(new Request(url + path, init)) }
+  }) as OpenRoutes
+
+/** A router does not tell its routes, so this one notes each that is added. */
+const listing = (router: HttpRouter, names: Array<string>, prefix = ""): HttpRouter => ({
+  ...router,
+  prefixed: (more) => listing(router.prefixed(more), names, prefix + more),
+  add: (method, path, ...rest) => {
+    names.push(`${method} ${prefix}${path}`)
+    return router.add(method, path, ...rest)
+  },
+  addAll: (routes) => {
+    names.push(...routes.map(({ method, path }) => `${method} ${prefix}${path}`))
+    return router.addAll(routes)
+  }
+})

@@ -1,7 +1,4 @@
 /** better-auth's database adapter. Each of its methods is one step on the `Store`, and so atomic (AC20). */
-import type { DbRead } from "@distri/functions/DbRead"
-import { type DbOperation, DbWrite } from "@distri/functions/DbWrite"
-import type { Fields } from "@distri/store/value/Value"
 import { BetterAuthError, type BetterAuthOptions } from "better-auth"
 import {
   type CleanedWhere,
@@ -13,16 +10,28 @@ import {
 import { APIError, isAPIError } from "better-auth/api"
 import * as Effect from "effect/Effect"
 import * as Record from "effect/Record"
+import type { DBFieldAttribute } from "better-auth/db"
+import * as Result from "effect/Result"
+import * as Arrays from "effect/Array"
+import * as DateTime from "effect/DateTime"
+import * as Option from "effect/Option"
+import type { DbRead } from "@distri/functions/DbRead"
+import { type DbOperation, DbWrite } from "@distri/functions/DbWrite"
+import type { Fields } from "@distri/store/value/Value"
+import { expectedDate, parseDate } from "@distri/rpc/codec/json/isoDates"
+import { isRounded } from "@distri/rpc/codec/json/jsonDiagnostics"
+import { longListMax } from "@distri/store/command/Limits"
+import { compile } from "@distri/store/filter/compile"
+import * as Filter from "@distri/store/filter/Filter"
+import { compare } from "@distri/store/value/Compare"
 import type { Codes } from "./codes.ts"
-import { searchOf } from "./filters.ts"
-import { keyOf, type Model, type Models, toDocument, toRow } from "./models.ts"
+import { fallbackOf, keyOf, type Model, type Models, toDocument, toRow } from "./models.ts"
 import { isFromProvider, noteFailedRead } from "./promises.ts"
-import { refusal } from "./refusals.ts"
-import { count, find, type Search } from "./search.ts"
+import { forBetterAuth, refusal } from "./refusals.ts"
+import { count, find, pageSize, type Search } from "./search.ts"
 import type { Store } from "./store.ts"
 import type { CheckUser } from "./usable.ts"
 import { isLent } from "./users.ts"
-import { fitChanges, fitDocument, withDates } from "./values.ts"
 
 export interface Guards {
   readonly checkUser: CheckUser
@@ -275,3 +284,161 @@ const remove = (
         () =>
           Effect.die(refusal(model.name, "cannot be deleted while other data needs it", "IN_USE"))
       )
+
+// Makes what better-auth writes fit the schema of its collection, or refuses it. better-auth checks few types (AC32).
+
+/** For the fields that a write sets. It looks at no other, so a document that does not fit can still be changed. */
+const fitChanges = ({ accepts, fields }: Model, changes: Fields): Fields =>
+  Record.map(changes, (given, key) => {
+    const field = fields[key]
+    if (field === undefined) return given
+    const value = converted(field, given)
+    const { type } = field
+    // The schema takes any text, since documents may be older than the list.
+    const isUnlisted = Array.isArray(type) && typeof value === "string" && !type.includes(value)
+    if (accepts[key]!(value) && !isUnlisted) return value
+    if (value === undefined || value === null) throw refusal(key, "is required")
+    if (Array.isArray(type)) throw refusal(key, `must be one of ${type.join(", ")}`)
+    if (type === "number" && isInexact(value))
+      throw refusal(key, "would be rounded, since whole numbers are exact only up to 2^53")
+    throw refusal(key, `must be ${type === "date" ? expectedDate : `of the type ${type}`}`)
+  }) as Fields
+
+const fitDocument = (model: Model, document: Fields): Fields => {
+  const missing = Record.filter(model.fields, (_, key) => !(key in document))
+  fitChanges(model, Record.map(missing, () => undefined) as never)
+  return fitChanges(model, document)
+}
+
+/** Comes before better-auth, which would guess with `new Date`. `fitChanges` refuses the invalid date. */
+const withDates = <Row extends object | undefined>(model: Model | undefined, row: Row) =>
+  (row &&
+    Record.map(row as Fields, (value, key) => {
+      const field = model?.fields[key]
+      if (field?.type !== "date" || typeof value !== "string") return value
+      return isBlank(field, value) ? null : (parseDate(value) ?? new Date(NaN))
+    })) as Row
+
+/** As SQL does, since a form has only text, and some providers send `"true"` or a numeric id. */
+const converted = (field: DBFieldAttribute, value: unknown) => {
+  const { type } = field
+  if (typeof value === "string") return fromText(field, value)
+  if (type === "string" && typeof value === "number") return String(value)
+  const isScalar = typeof value === "number" || typeof value === "boolean"
+  return type === "json" && isScalar ? JSON.stringify(value) : value
+}
+
+/** As in the gateway's forms. What fits nothing stays text. */
+const fromText = (field: DBFieldAttribute, text: string) => {
+  const { type } = field
+  if (Array.isArray(type)) return !type.includes(text) && isBlank(field, text) ? null : text
+  switch (type) {
+    case "number":
+      if (isBlank(field, text)) return null
+      return numeral.test(text.trim()) && !isInexact(text) ? Number(text) : text
+    case "boolean":
+      return isBlank(field, text) ? null : (booleans.get(text.toLowerCase()) ?? text)
+    case "json":
+      // An object has become JSON already.
+      return Result.isSuccess(Result.try(() => JSON.parse(text))) ? text : JSON.stringify(text)
+    default:
+      return text
+  }
+}
+
+const isBlank = ({ required }: DBFieldAttribute, text: string) => text === "" && !required
+
+const numeral = /^[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?$/i
+
+const isInexact = (text: unknown) =>
+  typeof text === "string" &&
+  Math.abs(Number(text)) > Number.MAX_SAFE_INTEGER &&
+  isRounded(text.trim().replace(/^\+/, ""))
+
+/** A checkbox sends `on`. */
+const booleans = new Map([
+  ...["true", "1", "on"].map((text) => [text, true] as const),
+  ...["false", "0", "off"].map((text) => [text, false] as const)
+])
+
+/**
+ * Turns better-auth's conditions into a search. `contains` ignores case and accents, as it does on MySQL.
+ *
+ * As in better-auth's adapters for SQL: all conditions with `AND` hold, and one of those with `OR`.
+ */
+const searchOf = (model: Model, where: ReadonlyArray<CleanedWhere> = []): Search => {
+  const [all, some]: [Array<Search>, Array<Search>] = [[], []]
+  for (const condition of where) {
+    const group = condition.connector === "OR" ? some : all
+    group.push(clauseOf(model, condition))
+  }
+  if (some.length > 0) all.push(joined("$or", some))
+  return all.length > 1 ? joined("$and", all) : (all[0] ?? { filter: {} })
+}
+
+const joined = (operator: "$and" | "$or", parts: ReadonlyArray<Search>): Search => {
+  const filter = { [operator]: parts.map((part) => part.filter) }
+  if (parts.every(({ test }) => test === undefined)) return { filter }
+  const tests = parts.map(testOf)
+  const method = operator === "$and" ? "every" : "some"
+  return { filter, test: (document) => tests[method]((test) => test(document)) }
+}
+
+const testOf = ({ filter, test }: Search): ((document: Fields) => boolean) => {
+  if (test) return test
+  const parsed = Filter.parse(filter)
+  if (parsed._tag !== "Filter") throw forBetterAuth(parsed)
+  return compile(parsed.node) as never
+}
+
+const renamed: Readonly<Record<string, string>> = { not_in: "$nin", starts_with: "$prefix" }
+
+/** As in SQL, a date may be given as text, and a document that is older than a field has its default. */
+const comparison = ({ fields }: Model, key: string, operator: string, value: unknown): Fields => {
+  const field = fields[key]
+  const time =
+    field?.type === "date" && typeof value === "string" ? DateTime.make(value) : Option.none()
+  const operand = Option.isSome(time) ? DateTime.toDateUtc(time.value) : value
+  const clause = { [key]: { [operator]: operand } } as Fields
+  const fallback = field ? fallbackOf(field) : null
+  const parsed = fallback === null ? undefined : Filter.parse(clause)
+  if (parsed?._tag !== "Filter") return clause
+  return compile(parsed.node)({ [key]: fallback } as never)
+    ? { $or: [clause, { [key]: { $exists: false } }] }
+    : { $and: [clause, { [key]: { $exists: true } }] }
+}
+
+/** For a list that no filter can hold, such as the users of a large organisation. */
+const amongMany = (key: string, texts: ReadonlyArray<string>): Search => {
+  const wanted = new Set<unknown>(texts)
+  const search: Search = { filter: {}, test: (document) => wanted.has(document[key]) }
+  if (key !== "_id") return search
+  const lists = Arrays.chunksOf([...new Set(texts)].toSorted(compare), pageSize)
+  return { ...search, pieces: lists.map(($in) => ({ _id: { $in } })) }
+}
+
+const clauseOf = (model: Model, condition: CleanedWhere): Search => {
+  const { field, mode, operator = "eq", value } = condition
+  const key = keyOf(model, field)
+  const texts = [value].flat().filter((each) => typeof each === "string")
+  const ignoresCase = mode === "insensitive" && texts.length > 0
+  // Half, since a filter is limited in bytes too.
+  if (operator === "in" && !ignoresCase && texts.length > longListMax / 2)
+    return amongMany(key, texts)
+  if (ignoresCase && operator === "starts_with")
+    return { filter: { [key]: { $startsWith: value } } as Fields }
+  if (operator !== "ends_with" && !(ignoresCase && ["eq", "ne", "in", "not_in"].includes(operator)))
+    return { filter: comparison(model, key, renamed[operator] ?? `$${operator}`, value) }
+
+  // No filter says these exactly, and `é` must not pass for `e` in a login.
+  const normal = (text: string) => (ignoresCase ? text.toLowerCase() : text)
+  const isSuffix = operator === "ends_with"
+  const wanted = texts.map(normal)
+  const matches = ({ [key]: stored }: Fields) =>
+    typeof stored === "string" &&
+    wanted.some((text) => (isSuffix ? normal(stored).endsWith(text) : normal(stored) === text))
+  if (operator === "ne" || operator === "not_in")
+    return { filter: {}, test: (document) => !matches(document) }
+  const search = isSuffix ? "$contains" : "$startsWith"
+  return { filter: { $or: texts.map((text) => ({ [key]: { [search]: text } })) }, test: matches }
+}

@@ -1,11 +1,14 @@
 /** The part that runs in a gateway. It needs no right to the database. */
-import { Client } from "@distri/core/Client"
-import type { Accounts } from "@distri/gateway/Accounts"
 import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
+import * as Random from "effect/Random"
+import * as Stream from "effect/Stream"
+import { Client } from "@distri/core/Client"
+import type { AccountRequest, Accounts } from "@distri/gateway/Accounts"
+import type { Address } from "@distri/rpc/transport/Address"
 import type { Login } from "./BetterAuth.ts"
 import { needsHash } from "./services.ts"
 import type { Settings } from "./settings.ts"
-import * as Spreading from "./spreading.ts"
 import { keyPrefix } from "./users.ts"
 
 const setOrigin = `set BETTER_AUTH_URL, or the option baseURL of BetterAuth.make, to where browsers find the gateway, such as https://app.example.com`
@@ -16,7 +19,7 @@ export const makeAccounts = (settings: Settings): Accounts<Login> => {
   const { decodeUser, isDev, origin, path, sendsMail, services } = settings
   /** Then better-auth takes it from the header `Host`, where a gateway admits any IP address (AC26). */
   const lacksOrigin = origin === undefined && !isDev
-  const spread = Spreading.make(settings)
+  const spread = makeSpreading(settings)
   return {
     user: settings.user,
     path,
@@ -78,3 +81,51 @@ const withCure = Effect.mapError((error: { readonly _tag: string; readonly messa
       }
     : error
 )
+
+/** After these errors the request has not started, and any other node may serve it. */
+const notStarted: ReadonlySet<string> = new Set([
+  "CloudUnreachable",
+  "Draining",
+  "NotReady",
+  "Overloaded",
+  "ServiceNotFound"
+])
+
+/**
+ * Sends the requests that need a hash to all nodes in equal parts (FA25). `Placement` would leave them on the node in
+ * the gateway's process, which also serves that gateway's pages.
+ */
+const makeSpreading = ({ services: { Respond } }: Settings) => {
+  /** The node of each request in flight. */
+  const inFlight: Array<string> = []
+  const countAt = (address: string) => inFlight.filter((each) => each === address).length
+
+  let running = 0
+
+  const spread = Effect.fnUntraced(function* (request: AccountRequest) {
+    const { call, nodes } = yield* Client
+    const views = Option.getOrUndefined(yield* Stream.runHead(nodes))?.values() ?? []
+    const addresses = Array.from(views)
+      .filter(({ info, status }) => status === "up" && info.state === "ready")
+      .filter(({ info }) => info.services.some(({ name }) => name === Respond._tag))
+      .map(({ info }) => info.address as Address)
+    if (addresses.length < 2) return yield* call(Respond, request)
+    const node = (yield* Random.shuffle(addresses)).reduce((best, each) =>
+      countAt(each) < countAt(best) ? each : best
+    )
+    inFlight.push(node)
+    return yield* call(Respond, request, { node }).pipe(
+      Effect.catchIf(
+        ({ _tag }) => notStarted.has(_tag),
+        () => call(Respond, request)
+      ),
+      Effect.ensuring(Effect.sync(() => inFlight.splice(inFlight.indexOf(node), 1)))
+    )
+  })
+
+  // A lone request goes where any other call does.
+  return (request: AccountRequest) =>
+    Effect.suspend(() =>
+      running++ === 0 ? Client.use(({ call }) => call(Respond, request)) : spread(request)
+    ).pipe(Effect.ensuring(Effect.sync(() => running--)))
+}

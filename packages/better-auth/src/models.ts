@@ -4,14 +4,15 @@
  * The names are a stored format: `auth-MODEL`, and an index is named after its fields. `modelName` and `fields`,
  * which rename the tables and columns of SQL, change none of them.
  */
-import * as Collection from "@distri/database/collection/Collection"
-import type { Fields } from "@distri/store/value/Value"
 import type { BetterAuthOptions } from "better-auth"
 import { type BetterAuthDBSchema, type DBFieldAttribute, getAuthTables } from "better-auth/db"
 import * as Effect from "effect/Effect"
 import * as Record from "effect/Record"
 import * as Schema from "effect/Schema"
-import { ownerCheck } from "./ownerCheck.ts"
+import { chunksOf, dedupe } from "effect/Array"
+import * as Collection from "@distri/database/collection/Collection"
+import type { Fields } from "@distri/store/value/Value"
+import { batchMember, type Find, type WriteCheck } from "@distri/database/collection/batchMember"
 import { ownerRoleOf, requiredOwner } from "./owners.ts"
 
 type Table = BetterAuthDBSchema[string]
@@ -186,4 +187,65 @@ export const toRow = ({ fields }: Model, document: Fields): Record<string, unkno
     field.fieldName ?? key,
     key in document ? document[key] : fallbackOf(field)
   ])
+})
+
+type Found = ReadonlyArray<{ readonly document: Fields }>
+
+const pageSize = 200
+
+const valuesAt = (found: Found, field: string) =>
+  dedupe(found.map(({ document }) => String(document[field])))
+
+/**
+ * Refuses a typed client's write that takes the last owner from an organisation (AC45).
+ *
+ * The check for the collection whose ids `members` have at `path`: the members themselves, or their users.
+ */
+const ownerCheck = (members: Collection.Any, path: "_id" | "userId"): WriteCheck => ({
+  batchMember,
+  tags: path === "_id" ? /^(Update|Delete)Document/ : /^DeleteDocument/,
+  findIssue: Effect.fnUntraced(function* <E>(selected: Found, before: Find<E>, after: Find<E>) {
+    const { candidates, explain, groupBy, matches } = members.requiredMember!
+    for (const $in of chunksOf(valuesAt(selected, "_id"), pageSize)) {
+      const filter = { ...candidates, [path]: { $in } }
+      const found = yield* before({ collection: members.collection, filter })
+      const owners = found.filter(({ document }) => matches(document))
+      for (const groups of chunksOf(valuesAt(owners, groupBy), pageSize)) {
+        const ownerless = yield* groupsWithout(after, members, groups, candidates, matches)
+        const empty = yield* groupsWithout(after, members, ownerless, {}, () => true)
+        for (const id of ownerless) if (!empty.includes(id)) return explain(id)
+      }
+    }
+    return undefined
+  })
+})
+
+/** The `groups` that have no such member, apart from those that a cascade will delete. */
+const groupsWithout = Effect.fnUntraced(function* <E>(
+  find: Find<E>,
+  { collection, declaredReferences = [], requiredMember }: Collection.Any,
+  groups: ReadonlyArray<string>,
+  filter: Fields,
+  matches: (document: Fields) => boolean
+) {
+  const cascades = declaredReferences.filter(({ onDelete }) => onDelete === "cascade")
+  const { groupBy } = requiredMember!
+  const lacking = new Set(groups)
+  for (let lastId = ""; lacking.size > 0;) {
+    const rest = { ...filter, [groupBy]: { $in: [...lacking] }, _id: { $gt: lastId } }
+    const page = yield* find({ collection, filter: rest, sort: [["_id", 1]], limit: pageSize })
+    let kept = page.filter(({ document }) => matches(document))
+    for (const { key = "_id", path, to } of cascades) {
+      const parents = yield* find({
+        collection: typeof to === "string" ? to : to.collection,
+        filter: { [key]: { $in: valuesAt(kept, path) } }
+      })
+      const existing = new Set<unknown>([null, undefined, ...valuesAt(parents, key)])
+      kept = kept.filter(({ document }) => existing.has(document[path]))
+    }
+    for (const id of valuesAt(kept, groupBy)) lacking.delete(id)
+    if (page.length < pageSize) break
+    lastId = String(page.at(-1)!.document["_id"])
+  }
+  return [...lacking]
 })

@@ -1,7 +1,7 @@
 import { assert, it } from "@effect/vitest"
 import { Effect, Fiber, Latch } from "effect"
 import { TestClock } from "effect/testing"
-import { withoutStarvation } from "../src/starvation.ts"
+import { withoutStarvation } from "../src/scrypt.ts"
 
 it.effect("[FA25] a starved hash is repeated at normal priority, and no others pile up", () =>
   Effect.gen(function* () {

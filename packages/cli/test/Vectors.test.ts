@@ -1,10 +1,10 @@
 /** What `distri db` does with the dimensions in a schema's description. */
-import { Collection, Vector } from "@distri/core"
 import { assert, it } from "@effect/vitest"
 import { Effect, Schema } from "effect"
+import { Collection, Vector } from "@distri/core"
 import { long } from "../../harness/tags.ts"
 import { conform } from "../src/db/schema/conform.ts"
-import { withScores } from "../src/db/scores.ts"
+import { withScores } from "../src/db/Reads.ts"
 import { findMistakes } from "../src/db/schema/filterMistakes.ts"
 import { startNode } from "./inProcess.ts"
 

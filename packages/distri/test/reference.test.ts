@@ -6,7 +6,7 @@ import { join } from "node:path"
 import { Mutation, Query, Service } from "@distri/core"
 import * as ClientOptions from "../../core/src/client/clientOptions.ts"
 import { checkCallOptions, checkSendOptions } from "../../rpc/src/calls/CallOptions.ts"
-import { findInNodeOptions } from "../../core/src/cloud/options/nodeOptions.ts"
+import { findInNodeOptions } from "../../core/src/cloud/options/validation.ts"
 import * as GatewaySettings from "../../gateway/src/settings.ts"
 
 /** Returns or throws what is wrong with the options. */

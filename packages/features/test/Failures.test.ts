@@ -2,7 +2,7 @@
 import { assert, it } from "@effect/vitest"
 import * as Cause from "effect/Cause"
 import { InvalidPayload } from "@distri/rpc/request/InvalidPayload"
-import { describe, describeRefusal } from "../src/monitoring/failures/describe.ts"
+import { describe, describeRefusal } from "../src/monitoring/failures/keeper.ts"
 import { FailureLog, limits } from "../src/monitoring/failures/FailureLog.ts"
 import { mask, valuesIn } from "../src/monitoring/failures/mask.ts"
 

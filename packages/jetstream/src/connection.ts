@@ -17,10 +17,36 @@ import * as Data from "effect/Data"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
 import type * as Scope from "effect/Scope"
+import * as Deferred from "effect/Deferred"
 import type { JetStreamError } from "./JetStreamOptions.ts"
-import { ConnectionState } from "./connectionState.ts"
-import * as Permissions from "./permissions.ts"
 import { failWithIssue, serverIssues, type Settings } from "./settings.ts"
+
+/**
+ * Tracks whether the NATS client is connected.
+ *
+ * The client reconnects by itself, but silently drops the requests that were in flight or were sent while it
+ * was disconnected. Callers would wait for their timeout, although another server is ready.
+ */
+export class ConnectionState {
+  isConnected = true
+  /** Grows with each disconnect and reconnect. Messages may have been lost between two epochs. */
+  epoch = 0
+  #epochEnded = Deferred.makeUnsafe<void>()
+  /** Waits for the next epoch. */
+  readonly changed: Effect.Effect<void> = Effect.suspend(() => Deferred.await(this.#epochEnded))
+
+  /** Follows `nats` until it is closed. */
+  async follow(nats: NatsConnection): Promise<void> {
+    for await (const { type } of nats.status()) {
+      if (type !== "disconnect" && type !== "reconnect") continue
+      this.isConnected = type === "reconnect"
+      this.epoch += 1
+      const previous = this.#epochEnded
+      this.#epochEnded = Deferred.makeUnsafe()
+      Deferred.doneUnsafe(previous, Effect.void)
+    }
+  }
+}
 
 /** Short, because a crashed server never replies, and waiting longer would only delay the retry. */
 export const requestTimeoutMs = 2000
@@ -137,7 +163,7 @@ export const open = Effect.fnUntraced(function* (
   const { streams: api } = yield* Effect.promise(() => jetstreamManager(shared, options))
   const connectionState = new ConnectionState()
   void connectionState.follow(nats)
-  yield* Permissions.logViolations(nats)
+  yield* logViolations(nats)
   return { nats, connectionState, api, client: jetstream(shared, options), settings }
 })
 
@@ -169,7 +195,7 @@ export const retryAtStart =
     )
 
 const remedyFor = ({ code, isPermanent, message, violation }: NatsError, replicas: number) => {
-  if (violation !== undefined) return Permissions.remedy(violation)
+  if (violation !== undefined) return remedy(violation)
   if (code === codes.maxBytesTooLarge)
     return "lower maxBytes: the stream of the snapshots asks for three times as much"
   if (code === codes.notClustered)
@@ -179,4 +205,41 @@ const remedyFor = ({ code, isPermanent, message, violation }: NatsError, replica
   return isPermanent
     ? "check the credentials, and the permissions of the NATS user"
     : "check the addresses, and that the servers are running with JetStream enabled"
+}
+
+// Names the permissions that the NATS user lacks (JS10). A server refuses a subscription, or a message
+// without a request, only by a notice on the connection, so the caller would wait in silence.
+
+/** Some subjects contain an id, so their number has no bound. */
+const subjectsMax = 32
+
+const remedy = ({ operation, subject }: PermissionViolationError): string =>
+  `let the NATS user ${operation === "publish" ? "publish" : "subscribe"} to ${subject}`
+
+/** Logs each refused subject once, until `nats` is closed. */
+const logViolations = (nats: NatsConnection) =>
+  Effect.map(Effect.context<never>(), (context) => {
+    const logged = new Set<string>()
+    const follow = async () => {
+      for await (const status of nats.status()) {
+        if (status.type !== "error" || !(status.error instanceof PermissionViolationError)) continue
+        const { subject } = status.error
+        if (logged.has(subject) || logged.size >= subjectsMax) continue
+        logged.add(subject)
+        Effect.runForkWith(context)(
+          Effect.logError(`${consequenceOf(subject)}; ${remedy(status.error)}`)
+        )
+      }
+    }
+    void follow()
+  })
+
+const consequenceOf = (subject: string) => {
+  if (subject.endsWith(".live.>"))
+    return "this node polls for new entries, which delays writes by up to a second"
+  if (subject.startsWith("$JS.API.STREAM.PURGE."))
+    return "the stream cannot be compacted, so writes stop once it is full"
+  if (subject.startsWith("$JS.API.STREAM.MSG.GET."))
+    return "this node cannot read the stream, or check it for a rollback"
+  return "NATS refuses a message that this node needs"
 }

@@ -9,11 +9,11 @@
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
+import * as Latch from "effect/Latch"
 import { Ambiguous, type Unavailable } from "@distri/log/protocol/ReplicatedLog"
 import type { Follower } from "./follower.ts"
 import * as Guesses from "./guesses.ts"
 import { lock, replyMs } from "./locked.ts"
-import * as Notifier from "./notifier.ts"
 import { type Committed, prepare, type Prepared, type Proposed } from "./prepare.ts"
 import type { Publisher } from "./publisher.ts"
 import type { Rows, Statement } from "./sql/statements.ts"
@@ -209,7 +209,7 @@ const makeWriter = Effect.fnUntraced(function* (
   follower: Follower,
   publisher: Publisher
 ) {
-  const notify = yield* Notifier.make(server)
+  const notify = yield* makeNotifier(server)
   let ownStamp: string | undefined
   const write = (
     { committed, previous, rows, update }: Prepared,
@@ -235,4 +235,33 @@ const makeWriter = Effect.fnUntraced(function* (
     })
   }
   return { isOwn: ({ stamp }: Prepared["previous"]) => stamp === ownStamp, write }
+})
+
+/** The commits of this time share the next notification. */
+const restMs = 10
+
+/**
+ * Tells the other nodes of commits. A transaction that notifies holds a lock of the whole server until it has synced,
+ * so this is a statement of its own, which has nothing to sync (PG85).
+ */
+const makeNotifier = Effect.fnUntraced(function* ({ query, schema }: Server) {
+  const isDue = Latch.makeUnsafe()
+  let latest = 0
+  const notify = Effect.flatMap(isDue.await, () => {
+    isDue.closeUnsafe()
+    return query({
+      sql: "select from pg_notify($1, $2)",
+      params: [schema.slice(1, -1), String(latest)]
+    })
+  })
+  yield* notify.pipe(
+    Effect.ignore,
+    Effect.andThen(Effect.sleep(restMs)),
+    Effect.forever,
+    Effect.forkScoped
+  )
+  return (version: number): void => {
+    latest = version
+    isDue.openUnsafe()
+  }
 })

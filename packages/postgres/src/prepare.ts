@@ -1,17 +1,25 @@
 /** Computes a commit: applies commands to the rows that they need, and turns the difference into rows. */
-import type { AppliedBatch, Effects } from "@distri/store/apply/apply"
+import * as Effect from "effect/Effect"
+import {
+  type AppliedBatch,
+  applyInSteps,
+  type Effects,
+  type Entry
+} from "@distri/store/apply/apply"
 import type { Command } from "@distri/store/command/Command"
-import type { State } from "@distri/store/state/State"
+import type { Collection, State } from "@distri/store/state/State"
 import * as Tree from "@distri/store/tree/Tree"
 import type { LogIndex, LogTime } from "@distri/store/value/LogIndex"
-import * as Effect from "effect/Effect"
-import { applyWithin } from "./applyWithin.ts"
+import * as Builds from "@distri/store/state/Builds"
+import * as Footprint from "@distri/store/state/Footprint"
+import * as Work from "@distri/store/Work"
 import * as Commit from "./commit.ts"
 import type { Head, Update } from "./follower.ts"
 import type { Request } from "./requests.ts"
 import * as Results from "./results.ts"
 import { Run } from "./run.ts"
 import type { Rows } from "./sql/write.ts"
+import { bytesOf } from "./commit.ts"
 
 export interface Proposed {
   readonly command: Command
@@ -115,3 +123,45 @@ const orDenied = (effects: Effects, { command: { sender } }: Proposed): Effects 
   effects.result === undefined && sender._tag === "Session"
     ? { ...effects, result: { _tag: "SessionExpired", session: sender.session } }
     : effects
+
+/** The memory of an index entry, with its row in the commit. */
+const entryBytes = 400
+
+/**
+ * Applies the first commands of a group: as many as one commit can hold in memory, and write in a short time.
+ *
+ * Ends with the entry that passes `maxBytes`. A short command may change, index or return much.
+ */
+const applyWithin = Work.fn(function* (
+  before: State,
+  entries: ReadonlyArray<Entry>,
+  maxBytes: number
+): Work.Steps<AppliedBatch> {
+  const applied: Array<Effects> = []
+  let [state, bytes] = [before, 0]
+  for (const entry of entries) {
+    if (bytes > maxBytes) break
+    const next = yield* Work.wait(applyInSteps(state, [entry]))
+    const { changes, result } = next.applied[0]!
+    bytes += bytesOf(changes) + (result === undefined ? 0 : Footprint.ofReturned(result))
+    for (const name of new Set(changes.map(({ collection }) => collection)))
+      bytes += entryBytes * (writtenEntries(next.state, name) - writtenEntries(state, name))
+    applied.push(...next.applied)
+    state = next.state
+  }
+  return { state, applied }
+})
+
+/** The entries that were added to the indexes of a collection and of its build, or hidden there. */
+const writtenEntries = (state: State, name: string): number => {
+  const build = Builds.get(state, name)
+  const partial = build?._tag === "Running" ? build.partial : undefined
+  return entriesOf(Tree.get(state.collections, name)) + entriesOf(partial)
+}
+
+const entriesOf = (collection: Collection | undefined) =>
+  collection?.indexes.reduce(
+    (sum, { base, entries, postings }) =>
+      sum + entries.size + (postings?.size ?? 0) + (base?.hidden.size ?? 0),
+    0
+  ) ?? 0

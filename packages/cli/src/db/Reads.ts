@@ -1,9 +1,13 @@
 /** `distri db ls`, `find`, `get` and `watch`. */
-import { Client, DocumentNotFound, ResumeToken } from "@distri/core"
 import * as Command from "effect/cli/Command"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
+import { Client, DocumentNotFound, ResumeToken } from "@distri/core"
+import * as Projection from "@distri/store/query/Projection"
+import type { Query } from "@distri/store/query/Query"
+import * as Near from "@distri/store/vector/Near"
+import type { Fields } from "@distri/store/value/Value"
 import { withClient } from "../terminal/Connection.ts"
 import { toStdout } from "../terminal/Files.ts"
 import { booleanFlag, countFlag, textFlag } from "../terminal/Flags.ts"
@@ -11,18 +15,17 @@ import { stringify } from "../values/extendedJson.ts"
 import { toLines } from "../formats/jsonRecords.ts"
 import {
   describe,
+  formatBytes,
+  formatNumber,
   JsonFlag,
   note,
   noteIgnored,
-  formatNumber,
   report,
-  reportAll,
-  formatBytes
+  reportAll
 } from "../terminal/Output.ts"
 import { print, StandardStreams } from "../terminal/Program.ts"
 import * as Arguments from "./Arguments.ts"
 import { warnReader } from "./filterChecks.ts"
-import { withScores } from "./scores.ts"
 
 const { consistencyOf, suggestCollection } = Arguments
 
@@ -154,3 +157,22 @@ export const watch = Command.make(
   ),
   withClient
 )
+
+/**
+ * Lets `distri db find --fields` name `$score`, which no document stores (VE9).
+ *
+ * Returns the query to send, and the function that makes the output for each of its documents.
+ */
+export const withScores = (query: Query): { query: Query; show: (document: Fields) => Fields } => {
+  const near = Near.parse(query.filter?.["$near"])
+  const fields = query.projection && "include" in query.projection ? query.projection.include : []
+  const others = fields.filter((path) => path !== "$score")
+  const wanted = Projection.parse({ include: others.length > 0 ? others : ["_id"] })
+  if (near._tag !== "Near" || others.length === fields.length || wanted._tag === "InvalidQuery")
+    return { query, show: (document) => document }
+  const isIncluded = others.some((path) => `${near.path.text}.`.startsWith(`${path}.`))
+  return {
+    query: { ...query, projection: { include: isIncluded ? others : [...others, near.path.text] } },
+    show: (document) => ({ ...wanted.project(document), $score: Near.score(near, document) })
+  }
+}

@@ -1,8 +1,10 @@
 /** `distri queues`: shows and steers the jobs of queues. */
-import { Client, ListJobs, SteerJobs, SteerQueue, Work } from "@distri/core"
 import * as Command from "effect/cli/Command"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
+import { Client, ListJobs, SteerJobs, SteerQueue, Work } from "@distri/core"
+import { FindGroup } from "@distri/features/admin/WorkflowServices"
+import { nearNames } from "@distri/rpc/base/nearNames"
 import { withClient } from "../terminal/Connection.ts"
 import { argument, optionalArgument, textFlag } from "../terminal/Flags.ts"
 import {
@@ -15,7 +17,6 @@ import {
   reportAll
 } from "../terminal/Output.ts"
 import { failCommand, print } from "../terminal/Program.ts"
-import { noteIfUnused, noteSimilarPaused } from "./groups.ts"
 import * as Operator from "./Operator.ts"
 import * as render from "./render.ts"
 import { schedules } from "./schedules.ts"
@@ -203,3 +204,26 @@ export const queues = Command.make(
   Command.withSubcommands([list, cancel, retry, deleteCommand, pause, resume, schedules]),
   withClient
 )
+
+// Tells the operator if the group of `queues pause` or `queues resume` matches nothing (WF108).
+
+/** The pause stays, because an operator may pause a group before its first job. A failed lookup only omits the note. */
+const noteIfUnused = Effect.fnUntraced(
+  function* (queue: string, group: string) {
+    const { call } = yield* Client
+    const { hasJobs, similar } = yield* call(FindGroup, { queue, group }, { timeout: "5 seconds" })
+    if (hasJobs) return
+    const hint = similar === undefined ? "the pause applies to later jobs" : didYouMean(similar)
+    yield* note(`no pending job of ${queue} has the group ${JSON.stringify(group)}; ${hint}`)
+  },
+  (noting) => Effect.ignore(noting)
+)
+
+/** For a group that was not paused. */
+const noteSimilarPaused = (queue: Work.WorkSummary["queues"][number], group: string) => {
+  const paused = new Set(queue.pausedGroups?.names)
+  const similar = nearNames(group).find((near) => paused.has(near))
+  return similar === undefined ? Effect.void : note(didYouMean(similar))
+}
+
+const didYouMean = (name: string) => `did you mean ${JSON.stringify(name)}?`

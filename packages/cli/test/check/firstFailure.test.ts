@@ -2,7 +2,7 @@ import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as TestClock from "effect/testing/TestClock"
-import { firstFailure } from "../../src/check/firstFailure.ts"
+import { firstFailure } from "../../src/check/Check.ts"
 
 /** Seed N takes `secondsOf[N]`. */
 const search = Effect.fnUntraced(function* (workers: number, failing: ReadonlyArray<number>) {

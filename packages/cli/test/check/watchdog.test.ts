@@ -4,7 +4,7 @@ import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as TestClock from "effect/testing/TestClock"
 import { RunProgress } from "../../src/check/RunProgress.ts"
-import { awaitStall } from "../../src/check/watchdog.ts"
+import { awaitStall } from "../../src/check/Thread.ts"
 
 it.effect.each([
   ["a loop on an idle machine stalls at the limit", 1, Infinity, 5000],

@@ -6,10 +6,6 @@
  * A run's writes take effect at once, so that it can read them and handle their errors. Each goes with a
  * _receipt_: a document among the run's replies, whose id is a hash of the write.
  */
-import { Database } from "@distri/database/node/Database"
-import type { WriteError } from "@distri/database/protocol/DatabaseError"
-import type { Found } from "@distri/database/protocol/Documents"
-import type { SingleOperation } from "@distri/store/command/Command"
 import * as Clock from "effect/Clock"
 import * as ClusterCron from "effect/cluster/ClusterCron"
 import { Sharding } from "effect/cluster/Sharding"
@@ -22,11 +18,20 @@ import * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
 import * as Schedule from "effect/Schedule"
 import { combine, Supervisor } from "effect/Supervisor"
+import type { CronSchedule } from "effect/cluster/ClusterCron"
+import * as Schema from "effect/Schema"
+import { Database } from "@distri/database/node/Database"
+import type { WriteError } from "@distri/database/protocol/DatabaseError"
+import type { Found } from "@distri/database/protocol/Documents"
+import type { SingleOperation } from "@distri/store/command/Command"
+import { RawDatabase } from "@distri/database/node/RawDatabase"
+import * as Collection from "@distri/database/collection/Collection"
 import { ShardLost } from "../errors/ClusterError.ts"
 import {
   fromLocalReplica,
   getLocal,
   open,
+  prefix,
   Replies,
   type Request,
   Requests,
@@ -37,10 +42,8 @@ import { dateOf, hashOf, hashOfWrites, textOfCause, timeOf } from "../storage/en
 import type { Ownership } from "../leases/runnerStorage.ts"
 import { makeIsPassedOver } from "./cronOrder.ts"
 import { nextTime } from "./cronTimes.ts"
-import * as CronZone from "./cronZone.ts"
 import { CurrentMessage, type Guard, type Handlers, type Message } from "./entities.ts"
 import { updateOf } from "./requestUpdates.ts"
-import { RawDatabase } from "@distri/database/node/RawDatabase"
 
 type Write = (operations: ReadonlyArray<SingleOperation>) => Effect.Effect<void, WriteError>
 
@@ -74,7 +77,7 @@ export const make = Effect.fnUntraced(function* (ownership: Ownership, failures:
   const { documents } = database
   const requests = yield* open(Requests)
   const perform = yield* makePerform(ownership, failures)
-  const fixZone = yield* CronZone.make
+  const fixZone = yield* makeCronZone
   const isPassedOver = yield* makeIsPassedOver
   const missedAfter = yield* makeMissedAfter
   let skipCount = 0
@@ -334,4 +337,60 @@ const makeWriter = Effect.fnUntraced(function* ({ fence }: Ownership) {
           })
         )
     })
+})
+
+class Settings extends Collection.make(`${prefix}settings`, {
+  document: Schema.Struct({ _id: Schema.String, value: Schema.String })
+}) {}
+
+/** A machine whose zone has no name that Node.js knows has its present offset. */
+export const MachineZone = Context.Reference<DateTime.TimeZone>("@distri/cluster/MachineZone", {
+  defaultValue: () =>
+    Option.getOrElse(
+      DateTime.zoneMakeNamed(`${Intl.DateTimeFormat().resolvedOptions().timeZone}`),
+      () =>
+        DateTime.zoneMakeOffset(DateTime.toDate(DateTime.nowUnsafe()).getTimezoneOffset() * -60_000)
+    )
+})
+
+/** The schedules that were written without a zone. Several nodes of one process share them. */
+const zoneless = new WeakSet<object>()
+
+/**
+ * Makes a `ClusterCron` without a time zone mean the same on every node (WF38). Effect takes the zone of each machine.
+ * Instead, the cloud stores that of the first node with such a cron job, and all nodes follow it.
+ *
+ * Returns a function that gives the cloud's zone to a schedule without one.
+ */
+const makeCronZone = Effect.gen(function* () {
+  const settings = Collection.over((yield* Database).documents, Settings)
+
+  const zoneOfCloud = Effect.fnUntraced(
+    function* (own: string) {
+      const stored = yield* Effect.catchTag(
+        settings.get("zone", { consistency: "local" }),
+        "CollectionNotFound",
+        () => Effect.as(settings.create, Option.none())
+      )
+      if (Option.isSome(stored)) return stored.value.document.value
+      yield* settings.update("zone", { setOnInsert: { value: own } }, { upsert: true })
+      return Option.getOrThrow(yield* settings.get("zone")).document.value
+    },
+    retryTransient,
+    Effect.orDie
+  )
+
+  return Effect.fnUntraced(function* (name: string, schedule: CronSchedule["Service"]) {
+    if (Option.isSome(schedule.cron.tz) && !zoneless.has(schedule)) return
+    zoneless.add(schedule)
+    const own = DateTime.zoneToString(yield* MachineZone)
+    const zone = yield* zoneOfCloud(own)
+    const tz = Option.getOrThrow(DateTime.zoneFromString(zone))
+    // Effect reads the schedule from this object whenever it plans a run.
+    Object.assign(schedule, { cron: Cron.make({ ...schedule.cron, tz }) })
+    if (zone !== own)
+      yield* Effect.logWarning(
+        `the cron job ${name} names no time zone, so it runs in ${zone}, as on the first node that had such a job, although this machine is in ${own}; name the zone: CronJob.make("${name}", expression, { zone: "${zone}" }, handler)`
+      )
+  })
 })

@@ -2,18 +2,20 @@
  * Stores how an attempt has ended: completed, due again, waiting, or failed permanently. Each write is conditional on
  * the attempt's `claim`, which is a fencing token, so a worker cannot change a job that another has taken over.
  */
-import { Database } from "@distri/database/node/Database"
-import { keepDefect } from "@distri/rpc/request/FailureSink"
-import { maskFor } from "@distri/features/monitoring/failures/output"
-import * as WriteHold from "@distri/database/node/replica/writeHold"
-import type { Operators, SingleOperation } from "@distri/store/command/Command"
-import type { Fields } from "@distri/store/value/Value"
 import * as Arr from "effect/Array"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import type * as Exit from "effect/Exit"
 import * as PersistedQueue from "effect/persistence/PersistedQueue"
 import * as Stream from "effect/Stream"
+import * as Duration from "effect/Duration"
+import { Database } from "@distri/database/node/Database"
+import { keepDefect } from "@distri/rpc/request/FailureSink"
+import { maskFor } from "@distri/features/monitoring/failures/output"
+import * as WriteHold from "@distri/database/node/replica/writeHold"
+import type { Operators, SingleOperation } from "@distri/store/command/Command"
+import type { Fields } from "@distri/store/value/Value"
+import type { Documents } from "@distri/database/protocol/Documents"
 import { ResultUnreadable } from "../errors/ClusterError.ts"
 import {
   fromLocalReplica,
@@ -23,11 +25,10 @@ import {
   Jobs,
   open
 } from "../storage/collections.ts"
-import { dateOf, messageOf, shorten, textOfCause } from "../storage/envelopes.ts"
-import { holdBack } from "./holds.ts"
+import { dateOf, hashOf, messageOf, shorten, textOfCause } from "../storage/envelopes.ts"
 import type { Commit } from "../storage/groupCommit.ts"
 import * as Poison from "../leases/pure/Poison.ts"
-import { isDeliberate, retryOf, unwrapped } from "../transact/retries.ts"
+import { holdBackOf, isDeliberate, retryOf, unwrapped } from "../transact/retries.ts"
 import type { ClaimedJob } from "../storage/currentWork.ts"
 import type { Consumer } from "./consumer.ts"
 import { successionOf } from "./debounce.ts"
@@ -36,6 +37,7 @@ import { advance } from "./keys.ts"
 import { type Held, makeLeases } from "./leases.ts"
 import { afterCrashes } from "./schedules.ts"
 import { digestOf, dueIn, earliestFirst, historyOf, itemOf } from "./stored.ts"
+import * as Controls from "./controls.ts"
 
 export type TakeOptions = Parameters<PersistedQueue.PersistedQueueStore["Service"]["take"]>[0] &
   Consumer
@@ -351,5 +353,32 @@ export const makeWakeWaiting = Effect.gen(function* () {
         )
     },
     (writes) => Effect.ignore(writes)
+  )
+})
+
+interface Queue {
+  readonly name: string
+  readonly retryDelay: (attempts: number) => Effect.Effect<Duration.Duration>
+}
+
+/** Holds back a queue or a group after a `RetryAfterError` with `holdBack` (WF100). */
+const holdBack = Effect.fnUntraced(function* (
+  documents: Documents,
+  job: Job,
+  failure: Cause.Cause<unknown>,
+  { name, retryDelay }: Queue
+) {
+  const wish = holdBackOf(failure)
+  if (wish === undefined) return
+  const delayMs = wish.delayMs ?? Duration.toMillis(yield* retryDelay(job.attempts))
+  const group = wish.scope === "group" ? job.group : undefined
+  const write = documents.execute(
+    Controls.holdOf(name, group, hashOf(job._id, job.claim!), delayMs)
+  )
+  yield* write.pipe(
+    Effect.catchTag("CollectionNotFound", () => Effect.andThen(Controls.create(documents), write)),
+    Effect.catch(({ message }) =>
+      Effect.logWarning(`the queue ${name} is not held back after a RetryAfterError: ${message}`)
+    )
   )
 })

@@ -1,8 +1,4 @@
 /** Assembles Effect's `PersistedQueueStore`: `offer` is in `offers.ts`, and `take` in `dispatcher.ts`. */
-import { Database } from "@distri/database/node/Database"
-import { guardWrite } from "@distri/database/node/guardWrite"
-import { strictPayload } from "@distri/rpc/service/strictJson"
-import * as JsonMarks from "@distri/rpc/codec/json/jsonMarks"
 import * as Clock from "effect/Clock"
 import { SecureRandom } from "effect/crypto/SecureRandom"
 import * as Duration from "effect/Duration"
@@ -10,6 +6,13 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as PersistedQueue from "effect/persistence/PersistedQueue"
 import * as Schema from "effect/Schema"
+import * as Latch from "effect/Latch"
+import { Database } from "@distri/database/node/Database"
+import { guardWrite } from "@distri/database/node/guardWrite"
+import { strictPayload } from "@distri/rpc/service/strictJson"
+import * as JsonMarks from "@distri/rpc/codec/json/jsonMarks"
+import { CloudNode } from "@distri/core/CloudNode"
+import { NodeRequests } from "@distri/features/node/NodeRequests"
 import type { Trials } from "../leases/trials.ts"
 import * as GroupCommit from "../storage/groupCommit.ts"
 import type { CheckQuota } from "../storage/quota.ts"
@@ -20,12 +23,16 @@ import { keepLinesMoving } from "./keys.ts"
 import { makeOffer, makeOperationsOfOffer, refuseEndlessDelay } from "./offers.ts"
 import * as Outcomes from "./outcomes.ts"
 import * as Position from "./pure/Position.ts"
-import * as Queues from "./queues.ts"
 import type { JobRetention } from "./retention.ts"
 import * as Scheduler from "./scheduler.ts"
 import { hashOfQueue } from "./stored.ts"
 import { watchSigners } from "./takeover.ts"
 import { makeHasLapsed } from "./usedIds.ts"
+import { type Job, Jobs, retryTransient } from "../storage/collections.ts"
+import { follow } from "./changes.ts"
+import { createIndexes, QueueClaims } from "./claims.ts"
+import { Controls } from "./controls.ts"
+import * as ControlsView from "./controlsView.ts"
 
 type Store = PersistedQueue.PersistedQueueStore["Service"]
 
@@ -53,7 +60,7 @@ export const make = Effect.fnUntraced(function* (options: Options) {
   const outcomes = yield* Outcomes.make(leaseMs, yield* GroupCommit.make, nextPosition)
   const upkeep = yield* GroupCommit.make
   yield* keepLinesMoving(upkeep)
-  const { claimsOf, controller } = yield* Queues.make(outcomes, leaseMs)
+  const { claimsOf, controller } = yield* makeQueues(outcomes, leaseMs)
   yield* Scheduler.start(controller, operationsOfOffer)
   const take = yield* makeTake(claimsOf, outcomes, trials)
   const findSigned = yield* watchSigners(outcomes, leaseMs)
@@ -135,3 +142,55 @@ export const layer = (store: Store, schemas: Map<string, Schema.Top>) =>
         }))
     })
   )
+
+const { collection } = Jobs
+
+/** Creates the `QueueClaims` of this node's queues, and passes on to each the changes of its jobs and controls. */
+const makeQueues = Effect.fnUntraced(function* ({ hold }: Outcomes.Outcomes, leaseMs: number) {
+  const [database, { node: self }] = [yield* Database, yield* CloudNode]
+  const controller = yield* ControlsView.make
+  const process = (yield* NodeRequests).processes?.self
+  const node = {
+    process,
+    controller,
+    database,
+    hold,
+    leaseMs,
+    self,
+    newClaim: (yield* SecureRandom).ulid
+  }
+  const [byQueue, byName] = [new Map<string, QueueClaims>(), new Map<string, QueueClaims>()]
+
+  controller.view.listeners.add((name, stopped) => {
+    for (const claims of name === undefined ? byName.values() : [byName.get(name)])
+      claims?.onControlChange(stopped)
+  })
+  // The offering node may be the only one that runs. A consumer that starts later finds the lanes by the indexes.
+  const hasSeenLane = Latch.makeUnsafe()
+  yield* Effect.andThen(hasSeenLane.await, retryTransient(createIndexes(database))).pipe(
+    Effect.ignore,
+    Effect.forkScoped
+  )
+  // One follower for both collections, so that no plan sees a claim's document without its jobs.
+  yield* follow([collection, Controls.collection], {
+    onVersion: controller.follower.onVersion,
+    onChange: (change) => {
+      if (change.collection !== collection) return controller.follower.onChange(change)
+      const job = (change.after ?? change.before)!.document as Job
+      if (job.lane !== undefined) hasSeenLane.openUnsafe()
+      byQueue.get(job.queue)?.onJobChange(change, job)
+    },
+    onMissed: () => {
+      for (const claims of byQueue.values()) claims.onMissed()
+      controller.follower.onMissed()
+    }
+  })
+
+  const claimsOf = (name: string, queue: string): QueueClaims => {
+    const claims = new QueueClaims(node, name, queue)
+    byQueue.set(queue, claims)
+    byName.set(name, claims)
+    return claims
+  }
+  return { controller, claimsOf }
+})

@@ -4,30 +4,34 @@
  * To save conflicts, only the leader and the runner that has won last act at once. The others stand by, and take over
  * if the earliest schedule stays due. All go by log time, so a wrong clock on a runner has no effect.
  */
-import { Database } from "@distri/database/node/Database"
-import { logFull } from "@distri/rpc/request/databaseFull"
-import * as WriteHold from "@distri/database/node/replica/writeHold"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import * as Predicate from "effect/Predicate"
 import * as Random from "effect/Random"
+import { Database } from "@distri/database/node/Database"
+import { logFull } from "@distri/rpc/request/databaseFull"
+import * as WriteHold from "@distri/database/node/replica/writeHold"
+import type { Found } from "@distri/database/protocol/Documents"
 import {
   exists,
   fromLocalReplica,
   idsPerFilterMax,
   isTransient,
+  type Job,
+  Jobs,
   type Schedule,
   Schedules
 } from "../storage/collections.ts"
 import { dateOf } from "../storage/envelopes.ts"
 import * as GroupCommit from "../storage/groupCommit.ts"
-import { follow } from "./changes.ts"
+import { follow, followJobs } from "./changes.ts"
 import type { Controller } from "./controlsView.ts"
 import { fire } from "./occurrences.ts"
 import type { OperationsOfOffer } from "./offers.ts"
-import * as OpenOccurrences from "./openOccurrences.ts"
 import * as Owners from "./owners.ts"
+import { Mirror, readAll } from "./mirror.ts"
+import { earliestFirst, hashOfQueue } from "./stored.ts"
 
 const { collection } = Schedules
 /** A runner stands by for this time, and up to as long again. */
@@ -81,7 +85,7 @@ export const start = Effect.fnUntraced(function* (
   const { clock } = view
   const changed = Latch.makeUnsafe()
   const owners = yield* Owners.make((error) => report(database, error))
-  const withOpenJobs = yield* OpenOccurrences.make
+  const withOpenJobs = yield* makeOpenOccurrences
   /** A schedule that is due before this time opens `changed`. */
   let sleepsUntilMs = Infinity
   /** The most schedules in one pass. It grows while this runner wins, and is 0 while it stands by. */
@@ -148,4 +152,56 @@ export const start = Effect.fnUntraced(function* (
     Effect.forever,
     Effect.forkScoped
   )
+})
+
+const isNew = ({ lastAt, overlap }: Schedule) => lastAt === undefined && overlap === "skip"
+
+const note = (mirror: Mirror<Job> | undefined, id: string, found: Found<Job> | undefined) => {
+  const isOpen = found?.document.occurrence !== undefined && found.document.state === "pending"
+  mirror?.set(id, isOpen ? found : undefined, 0)
+}
+
+/**
+ * Lets a schedule that was deleted and created again take over its open job (WF112). No index leads from a schedule to
+ * its jobs. So the first new schedule of a queue reads its pending jobs, and their changes are followed from then on.
+ *
+ * Makes the function that gives each new schedule the `lastAt` of its open job, if it has one.
+ */
+const makeOpenOccurrences = Effect.gen(function* () {
+  const { documents } = yield* Database
+  const mirrors = new Map<string, Mirror<Job>>()
+  yield* followJobs({
+    onChange: ({ after, before, id }) => {
+      const [was, now] = [before, after] as Array<Found<Job> | undefined>
+      if ((was?.document.occurrence ?? now?.document.occurrence) !== undefined)
+        note(mirrors.get((now ?? was)!.document.queue), id, now)
+    },
+    onMissed: () => mirrors.forEach((mirror) => mirror.invalidate())
+  })
+
+  const lastAtById = Effect.fnUntraced(function* (queue: string) {
+    if (!mirrors.has(queue)) mirrors.set(queue, new Mirror())
+    const mirror = mirrors.get(queue)!
+    const filter = { state: "pending", queue }
+    yield* mirror.load(
+      readAll<Job>(documents, { collection: Jobs.collection, filter, sort: earliestFirst }),
+      (found) => found.document.occurrence && note(mirror, found.document._id, found)
+    )
+    const latest = new Map<string, Date>()
+    for (const { document } of mirror.all.values()) {
+      const { at, schedule } = document.occurrence!
+      if (Number(at) > Number(latest.get(schedule) ?? 0)) latest.set(schedule, at)
+    }
+    return latest
+  })
+
+  return Effect.fnUntraced(function* (due: ReadonlyArray<Schedule>) {
+    const byName = new Map<string, ReadonlyMap<string, Date>>()
+    for (const { name } of due.filter(isNew))
+      if (!byName.has(name)) byName.set(name, yield* lastAtById(hashOfQueue(name)))
+    return due.map((each): Schedule => {
+      const lastAt = isNew(each) ? byName.get(each.name)!.get(each.id) : undefined
+      return lastAt === undefined ? each : { ...each, lastAt }
+    })
+  })
 })

@@ -75,7 +75,7 @@ const namesCronJobs = () => {
   return firstNameIn(Effect.scoped(Layer.build(layer))) === Internals.cronPrefix + name
 }
 
-/** `workflows/digests.ts` sees only a wait for the service `WebCrypto`. A hash that does not wait is safe too. */
+/** `workflows/execution.ts` sees only a wait for the service `WebCrypto`. A hash that does not wait is safe too. */
 const hashesVisibly = (hash: Effect.Effect<unknown, unknown, WorkflowInstance>) => {
   let isVisible = false
   const see = () => void (isVisible = true)

@@ -84,7 +84,7 @@ export const make = Effect.fnUntraced(function* (options: Options) {
   // The members above code their values themselves, to tell one that they cannot read from a defect (WF12).
   // `makeUnsafe` gets only the members that its `execute` and `register` call. The cast hides a missing member.
   const { execute, register } = WorkflowEngine.makeUnsafe({
-    // Effect calls this for the children of a cancelled run. `children.ts` has cancelled those (WF61).
+    // Effect calls this for the children of a cancelled run. `execution.ts` has cancelled those (WF61).
     interrupt: (_workflow, _executionId) => Effect.void,
     register: (workflow, body) =>
       Effect.flatMap(Effect.context<never>(), (context) => {

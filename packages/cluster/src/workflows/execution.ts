@@ -6,7 +6,6 @@
  *                   -->  awaited children end, or the run suspends   -->  those are recalled too
  * ```
  */
-import * as Tracing from "@distri/rpc/wire/Tracing"
 import * as Cause from "effect/Cause"
 import { Abandon } from "effect/cluster/ClusterSchema"
 import * as Context from "effect/Context"
@@ -20,11 +19,10 @@ import { Supervisor } from "effect/Supervisor"
 import * as Tracer from "effect/Tracer"
 import * as Workflow from "effect/workflow/Workflow"
 import { WorkflowInstance } from "effect/workflow/WorkflowEngine"
+import * as Tracing from "@distri/rpc/wire/Tracing"
 import { ownPayload } from "../storage/ownPayload.ts"
-import * as Children from "./children.ts"
 import type { Compensation, Finalizer } from "./compensations.ts"
 import { servicesOf } from "./determinism.ts"
-import { watching } from "./digests.ts"
 import type { Journal } from "./pass.ts"
 import type { Owner } from "./owner.ts"
 import { supervising } from "./races.ts"
@@ -33,6 +31,7 @@ import { CurrentReplay, describe, type Replay } from "./replay.ts"
 import * as Store from "./store.ts"
 import { withdraw } from "./withdrawal.ts"
 import { isClosed } from "../storage/effectInternals.ts"
+import { graceMs, type UnderWay } from "./underWay.ts"
 
 type Body = Effect.Effect<unknown, unknown>
 type AnyExit = Exit.Exit<unknown, unknown>
@@ -178,11 +177,11 @@ const unwind = Effect.fnUntraced(function* (
   if (isCancelled) {
     yield* sealCancellation(replay)
     yield* withdraw(store, replay)
-    yield* Children.cancelAll(store, replay)
+    yield* cancelAll(store, replay)
   }
   const journal = yield* recall(store, replay, body)
   if (replay.awaitedChildren.size === 0) return journal
-  replay.waitsInCompensation = !(yield* Children.endAwaited(owner, replay, isCancelled))
+  replay.waitsInCompensation = !(yield* endAwaited(owner, replay, isCancelled))
   return replay.waitsInCompensation ? undefined : yield* recall(store, replay, body)
 })
 
@@ -215,3 +214,91 @@ const watched =
       })
     )
   }
+
+type Crypto = (typeof WebCrypto)["Service"]
+
+/** The members of Web Crypto refuse a proxy as `this`. */
+const replacing = <A extends object>(original: A, members: Record<string, unknown>): A =>
+  new Proxy(original, {
+    get: (_, key) => {
+      const member = Object.hasOwn(members, key)
+        ? members[key as string]
+        : Reflect.get(original, key)
+      return typeof member === "function" ? member.bind(original) : member
+    }
+  })
+
+/**
+ * Effect hashes the id of a job or a child with Web Crypto, which answers in a later turn. A branch that waits for
+ * that is about to take a step, so the run must not suspend meanwhile (WF79). It would do so in every replay.
+ */
+const watching = (crypto: Crypto, underWay: UnderWay): Crypto => {
+  const digest = (algorithm: string, data: Uint8Array<ArrayBuffer>) =>
+    crypto.subtle.digest(algorithm, data).finally(underWay.beginCall())
+  return replacing(crypto, { subtle: replacing(crypto.subtle, { digest }) })
+}
+
+// Ends the children of a run that fails or is cancelled, before its compensations begin (WF78). One that completes
+// is then compensated like any step, and one that is cancelled has compensated its own.
+
+const concurrency = 100
+
+/** The children of these entries that have not ended. */
+const openChildrenOf = (store: Store.Store, steps: ReadonlyArray<Store.Step>) =>
+  Effect.map(
+    Effect.forEach(steps, ({ child }) => store.getRun(child!), { concurrency }),
+    (all) =>
+      all.flatMap((found, at) =>
+        found && found.document.ended === undefined ? { run: found.document, step: steps[at]! } : []
+      )
+  )
+
+type Child = Effect.Success<ReturnType<typeof openChildrenOf>>[number]
+
+/** If the database refuses it, the replay halts, and the next one tries again. */
+const cancel = (replay: Replay, children: ReadonlyArray<Child>) =>
+  Effect.forEach(
+    children.filter(({ run }) => run.cancel === undefined),
+    ({ run, step }) => {
+      const late = Store.putStep({ ...step, isLate: true })
+      const written = replay.write([...Store.cancellationOf(run._id, "safe"), late], 0)
+      return Effect.orElseSucceed(written, () => replay.halt())
+    },
+    { concurrency, discard: true }
+  )
+
+/** Cancels all that a cancelled run has started, except those that are detached (WF61). */
+const cancelAll = Effect.fnUntraced(function* (store: Store.Store, replay: Replay) {
+  const steps = [...replay.steps.values()].filter(
+    (step) => step.kind === "child" && !Store.isCompensation(step)
+  )
+  const isAttached = ({ run, step }: Child) =>
+    step._id === Store.stepId(replay.run._id, "c", run._id)
+  yield* cancel(replay, (yield* openChildrenOf(store, steps)).filter(isAttached))
+})
+
+/** Lets the children that the body has awaited in vain end, or cancels them. False if the run must wait for one. */
+const endAwaited = Effect.fnUntraced(function* (
+  owner: Owner,
+  replay: Replay,
+  isCancelled: boolean
+) {
+  const { _id } = replay.run
+  const steps = [...replay.awaitedChildren].map((id) => replay.steps.get(id)!)
+  // Before the reads, so that no end falls in between.
+  for (const { child } of steps) replay.missed.set(child!, undefined)
+  // A child that another run needs too is not this one's to undo.
+  const isOwn = ({ run }: Child) => isCancelled || run.parents.every((parent) => parent === _id)
+  const findOpen = Effect.map(openChildrenOf(owner.store, steps), (all) => all.filter(isOwn))
+
+  const running = (yield* findOpen).filter(({ run }) => run.cancel === undefined)
+  const atRest = Effect.forEach(running, ({ run }) => owner.awaitRest(run._id), { discard: true })
+  yield* Effect.timeoutOption(atRest, graceMs)
+  const open = yield* findOpen
+  yield* cancel(replay, open)
+  if (open.length > 0) return false
+  for (const step of steps) replay.compensations.met.delete(step._id)
+  replay.awaitedChildren.clear()
+  replay.missed.clear()
+  return true
+})

@@ -7,9 +7,6 @@
  *                     halted    : the claim is given back, and nothing is compensated
  * ```
  */
-import type { WriteError } from "@distri/database/protocol/DatabaseError"
-import type { AnyFiber } from "@distri/rpc/base/effectInternals"
-import type { SingleOperation } from "@distri/store/command/Command"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
@@ -19,16 +16,57 @@ import * as Scope from "effect/Scope"
 import type { Supervisor } from "effect/Supervisor"
 import type * as Workflow from "effect/workflow/Workflow"
 import { WorkflowInstance } from "effect/workflow/WorkflowEngine"
+import type { WriteError } from "@distri/database/protocol/DatabaseError"
+import type { AnyFiber } from "@distri/rpc/base/effectInternals"
+import type { SingleOperation } from "@distri/store/command/Command"
 import { ResultUnreadable } from "../errors/ClusterError.ts"
 import { isTransient } from "../storage/collections.ts"
 import { IsInActivity } from "../storage/currentWork.ts"
 import type { Commit } from "../storage/groupCommit.ts"
-import { Compensations } from "./compensations.ts"
+import { type Compensation, Compensations } from "./compensations.ts"
 import type { Pass } from "./pass.ts"
-import { StepNames } from "./stepNames.ts"
 import * as Store from "./store.ts"
 import { UnderWay } from "./underWay.ts"
 import { isClosed } from "../storage/effectInternals.ts"
+
+/**
+ * Finds a step name that a replay uses twice (WF16).
+ *
+ * Compensations come from several executions of the body, and one that follows no single step may be collected from
+ * two of them (`compensations.ts`). So two of one name are taken for the same only if no execution has added
+ * both, and one of them has moved.
+ */
+export class StepNames {
+  readonly #ofBody = new Set<string>()
+  readonly #ofPasses = new Set<string>()
+  readonly #ofCompensations = new Map<string, Set<Compensation>>()
+
+  /** Without `user`, the body takes it. False if the name is reused. */
+  take(name: string, user: Compensation | undefined): boolean {
+    if (this.#ofBody.has(name)) return false
+    if (user === undefined) {
+      this.#ofBody.add(name)
+      return true
+    }
+    const users = this.#ofCompensations.get(name) ?? new Set()
+    const differs = ({ executions }: Compensation) =>
+      [...executions].some((each) => user.executions.has(each))
+    if (this.#ofPasses.has(name) || [...users].some(differs)) return false
+    if (users.size > 0 && ![...users, user].some(({ hasMoved }) => hasMoved)) return false
+    this.#ofCompensations.set(name, users.add(user))
+    return true
+  }
+
+  release(name: string, user: Compensation | undefined): void {
+    if (user === undefined) this.#ofBody.delete(name)
+    else this.#ofCompensations.get(name)!.delete(user)
+  }
+
+  /** A pass repeats the body, so its names clash only with those of compensations. */
+  recall(name: string): void {
+    this.#ofPasses.add(name)
+  }
+}
 
 export interface Definition {
   readonly workflow: Workflow.Any
@@ -72,7 +110,7 @@ export const refuseRepeat = (what: string, fix: string): Effect.Effect<void> =>
 export const retryMs = 200
 
 export class Replay {
-  /** The run as this node has last applied it. `replays.ts` keeps it current. */
+  /** The run as this node has last applied it. `scheduler.ts` keeps it current. */
   run: Store.Run
   readonly claim: string
   readonly definition: Definition

@@ -1,5 +1,4 @@
 /** Starts runs and waits for their results: for a caller, and for a parent, whose journal records its children. */
-import * as Tracing from "@distri/rpc/wire/Tracing"
 import * as Cause from "effect/Cause"
 import * as Clock from "effect/Clock"
 import { ShardGroup } from "effect/cluster/ClusterSchema"
@@ -11,19 +10,19 @@ import * as Exit from "effect/Exit"
 import type * as Schedule from "effect/Schedule"
 import * as Workflow from "effect/workflow/Workflow"
 import type { Encoded } from "effect/workflow/WorkflowEngine"
+import * as Tracing from "@distri/rpc/wire/Tracing"
 import { ResultUnreadable, RunCancelled, WorkDeleted } from "../errors/ClusterError.ts"
-import { isDuplicate } from "../storage/collections.ts"
+import { isDuplicate, toJson } from "../storage/collections.ts"
 import { Cancellation } from "../storage/currentWork.ts"
 import { entityOfRun } from "../storage/envelopes.ts"
 import type { CheckQuota } from "../storage/quota.ts"
 import * as Transaction from "../storage/transaction.ts"
-import { checkSamePayload, dieOfSharedKey } from "../storage/usedKeys.ts"
+import { checkSamePayload, dieOfSharedKey, hashOfPayload } from "../storage/usedKeys.ts"
 import { orDie, type Write } from "./callers.ts"
 import type { Pass } from "./pass.ts"
 import { refuseIfRaced } from "./races.ts"
 import { type Replay, retryMs } from "./replay.ts"
 import type { Scheduler } from "./scheduler.ts"
-import { hasOtherPayload, textOfPayload } from "./sharedKeys.ts"
 import { giveWay } from "./rivals.ts"
 import * as Steps from "./steps.ts"
 import * as Store from "./store.ts"
@@ -284,3 +283,24 @@ const joiningOf = (child: Store.Run, parent: string) => ({
   length: 0,
   operations: hasEnded(child) ? [] : [Store.updateRun(child._id, { addToSet: { parents: parent } })]
 })
+
+// Notices that the key of a run comes again with another payload, as when two tenants have an order 1001 (WF76).
+
+const textOfPayload = Effect.fnUntraced(function* (workflow: Workflow.Any, payload: object) {
+  const json = yield* codecsOf(workflow).strictPayload.encode(payload)
+  return yield* toJson(`the request Workflow/${workflow._tag}.run`, json)
+})
+
+/** False if it cannot tell: 0.6.0 has shrunk the run, or this release cannot read its payload. */
+const hasOtherPayload = Effect.fnUntraced(
+  function* (store: Store.Store, run: Store.Run, workflow: Workflow.Any, payload: object) {
+    const stored = yield* store.textOf(run, "payload")
+    const given = yield* textOfPayload(workflow, payload)
+    if (stored === undefined) return run.hash !== undefined && run.hash !== hashOfPayload(given)
+    if (stored === given) return false
+    // An earlier release may have written the same value otherwise.
+    const value = yield* codecsOf(workflow).payload.parse(stored)
+    return (yield* textOfPayload(workflow, value)) !== given
+  },
+  Effect.orElseSucceed(() => false)
+)

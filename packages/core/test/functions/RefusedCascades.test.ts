@@ -1,8 +1,8 @@
 /** A `refuse` reference that appears between a large delete's search and its commit. */
 import { assert } from "@effect/vitest"
 import { Effect, Schema } from "effect"
+import { WalkLimits } from "@distri/functions/transaction/references"
 import { long, onPostgres } from "../../../harness/tags.ts"
-import { WalkLimits } from "@distri/functions/transaction/walk"
 import { Collection, db } from "../../src/index.ts"
 import { type Cloud, once, test as testWith } from "./mutations.ts"
 import { later, Orgs, orgs, run, Staff, staff, type Step, storedIds } from "./referring.ts"

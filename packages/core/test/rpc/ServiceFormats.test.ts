@@ -2,14 +2,13 @@
  * Pins the services and fields that release 0.6.0 added to the wire. `bodies-0.6.0.json` has the bytes that it sends
  * for these values. Never regenerate that file: later releases must read the bytes, and be read by 0.6.0.
  */
-import { date } from "@distri/store/value/Compare"
 import { assert, it } from "@effect/vitest"
 import * as Schema from "effect/Schema"
 import { readFileSync } from "node:fs"
+import { date } from "@distri/store/value/Compare"
 import { ApplyBound, ListBounds } from "@distri/features/bounds/BoundServices"
 import * as Bulk from "@distri/features/admin/BulkEditServices"
 import { Diagnosis } from "@distri/features/monitoring/Diagnosis"
-import { ListLimits } from "../../src/cloud/capacity.ts"
 import { GetMove, SetMove, TakeMoveCopy } from "@distri/features/admin/MoveServices"
 import { DashboardStats } from "@distri/features/monitoring/PublicServices"
 import { DescribeDocuments } from "@distri/features/admin/StoredTypes"
@@ -19,13 +18,14 @@ import * as Work from "@distri/features/admin/WorkflowServices"
 import { uncheckedKeySuffix } from "@distri/database/protocol/swapKey"
 import { sharedPrefix } from "@distri/database/protocol/transactionRequests"
 import { packed } from "@distri/database/protocol/Packed"
-import { announcementsOn } from "@distri/functions/mutations/announcements"
+import { announcementsOn } from "@distri/functions/mutations/hotKeys"
 import { schemaBinary } from "@distri/rpc/codec/binary/CompactCodec"
 import * as Parts from "@distri/rpc/codec/values/Parts"
 import { WireError } from "@distri/rpc/wire/wireError"
 import { reasonOf } from "@distri/rpc/request/refusedValues"
 import { DeadlineExceeded, ServiceFailed } from "@distri/rpc/request/RpcError"
 import type * as Service from "@distri/rpc/service/Service"
+import { ListLimits } from "../../src/cloud/capacity.ts"
 import { success } from "./codecs.ts"
 
 const released: Record<string, string> = JSON.parse(

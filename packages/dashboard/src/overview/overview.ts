@@ -1,11 +1,11 @@
 /** A pure state machine: takes the replies of one poll, and returns all that the page shows. */
+import { groupBy } from "effect/Array"
 import { summarize } from "@distri/features/monitoring/EngineStats"
 import { damagedDigest, leaderOf, type Stats } from "@distri/features/monitoring/Stats"
-import { historyLength, max } from "../page/series.ts"
-import type { CloudEvent, Overview, Verdict, Work } from "../protocol/api.ts"
+import { historyLength, max, sum } from "../page/series.ts"
+import type { CloudEvent, Overview, SlowQueryRow, Verdict, Work } from "../protocol/api.ts"
 import { nodeEvents } from "./events.ts"
 import { isSilent, type Reply, type Sample, track, type TrackedNode } from "./nodes.ts"
-import { slowQueryRows } from "./slowQueries.ts"
 import { collectionRows, serviceRows, threadPoolRows } from "./tables.ts"
 import { type Facts, verdictOf } from "./verdict.ts"
 
@@ -178,4 +178,35 @@ const eventsOf = (
   return [...events.toReversed(), ...previous.overview.events]
     .toSorted((a, b) => b.atMs - a.atMs)
     .slice(0, eventsMax)
+}
+
+const rowsMax = 100
+
+/**
+ * Combines the slow queries of all nodes by their shape.
+ *
+ * Those that have examined the most come first. A silent node cannot tell whether its queries are still slow.
+ */
+const slowQueryRows = (nodes: ReadonlyArray<TrackedNode>): ReadonlyArray<SlowQueryRow> => {
+  const reported = nodes.flatMap((node) =>
+    isSilent(node)
+      ? []
+      : node.lastReply!.slowQueries.map((query) => ({ ...query, node: node.row.name }))
+  )
+  return Object.values(groupBy(reported, ({ collection, shape }) => `${collection} ${shape}`))
+    .map((group): SlowQueryRow => {
+      const { node: _, ...latest } = group.toSorted((a, b) => b.lastMs - a.lastMs)[0]!
+      // Each node has counted the same writes.
+      const combine = (field: "times" | "examined" | "returned") =>
+        (latest.isWrite ? max : sum)(group.map((query) => query[field]))!
+      return {
+        ...latest,
+        times: combine("times"),
+        examined: combine("examined"),
+        returned: combine("returned"),
+        nodes: group.map(({ node }) => node)
+      }
+    })
+    .toSorted((a, b) => b.examined - a.examined)
+    .slice(0, rowsMax)
 }

@@ -3,12 +3,16 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Predicate from "effect/Predicate"
 import * as Stream from "effect/Stream"
-import type { UserOperation } from "@distri/store/command/Command"
-import type { InvalidDocument } from "@distri/store/command/Refusal"
+import * as Result from "effect/Result"
+import type { AddDocument, UserOperation } from "@distri/store/command/Command"
+import { BatchRefused, InvalidCommand, InvalidDocument } from "@distri/store/command/Refusal"
 import type { Written } from "@distri/store/command/Result"
 import type { Query } from "@distri/store/query/Query"
 import type { Fields } from "@distri/store/value/Value"
 import { pinOf } from "@distri/rpc/calls/pin"
+import { batchMax, documentMaxBytes } from "@distri/store/command/Limits"
+import * as Canonical from "@distri/store/value/Canonical"
+import { copy } from "@distri/store/value/Copy"
 import type { Definition, DocumentSchema } from "./schema/Definition.ts"
 import type {
   Added,
@@ -17,16 +21,16 @@ import type {
   DecodeOptions,
   OnUndecodable
 } from "./CollectionClient.ts"
-import { DocumentDecodeError } from "./schema/CollectionError.ts"
+import { AddAllFailed, DocumentDecodeError } from "./schema/CollectionError.ts"
 import type {
   ChangeEvent,
   Documents,
   Found,
+  LiveResult,
   PageOptions,
   WriteOptions
 } from "../protocol/Documents.ts"
 import * as IndexBuilds from "./IndexBuilds.ts"
-import { addAll } from "./addAll.ts"
 import { checked, findInTyped } from "./checkedDocuments.ts"
 import { checkingReferences } from "./checkedReferences.ts"
 import { create, storedDefinition } from "./createCollection.ts"
@@ -38,10 +42,11 @@ import * as ReplaceDocument from "./replaceDocument.ts"
 import { refusingTextOrder } from "./schema/textOrder.ts"
 import { markDefaults } from "./defaults.ts"
 import * as TypedOperations from "./typedOperations.ts"
-import * as TypedQueries from "./makeTypedQueries.ts"
 import { using, usingInBatches } from "./uses.ts"
 import { checkingVectors } from "./schema/vectorFields.ts"
 import { dieWith, failWith, guard, ofAdd, ofCollection, ofOperations } from "./writeOptions.ts"
+import type { TypedQueries } from "./TypedQueries.ts"
+import { Unchanged } from "./schema/unchanged.ts"
 
 export const make = <S extends DocumentSchema, E>(
   given: Documents<E>,
@@ -77,7 +82,7 @@ export const make = <S extends DocumentSchema, E>(
   })
 
   const client = refusingTextOrder<Client>(definition, {
-    ...TypedQueries.make<S, E>(documents, collection, codec, reportUndecodable),
+    ...makeTypedQueries<S, E>(documents, collection, codec, reportUndecodable),
     ...writes,
     operations: usingInBatches(operations, definition),
     ...makeDefinitionChanges(given, definition),
@@ -274,3 +279,146 @@ const decodeOrReport =
       const { after: _, ...withoutAfter } = event
       return Effect.andThen(reported, Effect.orDie(decode(withoutAfter)))
     })
+
+type Add = typeof AddDocument.Type
+
+/** A batch holds no more bytes than the largest document, so it also fits into one log entry. */
+const batchMaxBytes = documentMaxBytes
+
+/**
+ * Adds any number of documents, in batches that each fit into one log entry.
+ *
+ * Returns the number of added documents. Encodes all of them before the first write. Each batch is atomic,
+ * but the whole is not.
+ */
+const addAll = Effect.fnUntraced(function* <E, D>(
+  execute: Documents<E>["execute"],
+  toOperation: (document: D) => Effect.Effect<Add, InvalidDocument>,
+  documents: Iterable<D>,
+  options: WriteOptions = {}
+): Effect.fn.Return<number, AddAllFailed<E>> {
+  const { idempotencyKey: key } = options
+  const batches = yield* toBatches(toOperation, documents)
+  // The last batch has the longest idempotency key. Check it before anything is written.
+  if (key !== undefined && batches.length > 0 && !Canonical.isId(batchKey(key, batches.length - 1)))
+    return yield* new AddAllFailed<E>({ added: 0, reason: keyTooLongError(batches.length) })
+  let added = 0
+  for (const [index, operations] of batches.entries()) {
+    // Batching is deterministic, so a retry sends the same batch under the same key.
+    const batchOptions =
+      key === undefined ? options : { ...options, idempotencyKey: batchKey(key, index) }
+    yield* Effect.mapError(execute({ _tag: "Batch", operations }, batchOptions), (error) =>
+      error instanceof BatchRefused
+        ? documentError({ added, position: added + error.position, reason: error.reason })
+        : new AddAllFailed<E>({ added, reason: error })
+    )
+    added += operations.length
+  }
+  return added
+})
+
+const batchKey = (key: string, index: number) => `${key}/${index}`
+
+const keyTooLongError = (batchCount: number) =>
+  new InvalidCommand({
+    path: "idempotencyKey",
+    issue: `with "/${batchCount - 1}", for the last of ${batchCount} batches, the key must be a string of at most 128 bytes`
+  })
+
+const toBatches = Effect.fnUntraced(function* <D>(
+  toOperation: (document: D) => Effect.Effect<Add, InvalidDocument>,
+  documents: Iterable<D>
+) {
+  const batches: Array<Array<Add>> = []
+  let batch: Array<Add> = []
+  let batchBytes = 0
+  let documentCount = 0
+  for (const document of documents) {
+    const position = documentCount++
+    const add = yield* Effect.mapError(toOperation(document), (reason) =>
+      documentError({ added: 0, position, reason })
+    )
+    const canonical = Canonical.of(add.document)
+    if (canonical._tag === "Issue") {
+      const { issue, path } = canonical
+      return yield* documentError({
+        added: 0,
+        position,
+        reason: new InvalidDocument({ path, issue })
+      })
+    }
+    const fitsInBatch = batch.length < batchMax && batchBytes + canonical.bytes <= batchMaxBytes
+    if (batches.length === 0 || !fitsInBatch) {
+      batch = []
+      batches.push(batch)
+      batchBytes = 0
+    }
+    // An iterator may go on to change what it has yielded.
+    batch.push(copy(add))
+    batchBytes += canonical.bytes
+  }
+  return batches
+})
+
+/** The failure for the document at `position` in the input. */
+const documentError = (fields: {
+  readonly added: number
+  readonly position: number
+  readonly reason: AddAllFailed["reason"]
+}) => new AddAllFailed<never>(fields)
+
+/**
+ * Implements `aggregate`, `distinct` and `live` of a typed collection, on untyped `Documents`.
+ *
+ * Applies the `onUndecodable` policy to documents that do not match the schema.
+ */
+type HandleUndecodable = (
+  errors: ReadonlyArray<DocumentDecodeError>,
+  policy: OnUndecodable | undefined
+) => Effect.Effect<void, DocumentDecodeError>
+
+// TypeScript cannot compare the path types of a generic schema, so queries and filters are typed as `object`.
+const makeTypedQueries = <S extends DocumentSchema, E>(
+  documents: Documents<E>,
+  collection: string,
+  codec: DocumentCodec.DocumentCodec<S["Type"]>,
+  handleUndecodable: HandleUndecodable
+): TypedQueries<S, E> => ({
+  aggregate: (aggregation: object, options) =>
+    documents.aggregate({ ...aggregation, collection }, options) as Effect.Effect<never>,
+  distinct: (path, filter: object | undefined, options) =>
+    documents.distinct(collection, path, filter as Fields, options) as Effect.Effect<never>,
+  live: (query: object = {}, { onUndecodable, ...options } = {}) =>
+    Stream.mapEffect(
+      documents.live({ ...query, collection }, options),
+      makeLiveDecoder(codec, handleUndecodable, onUndecodable)
+    )
+})
+
+/**
+ * Decodes a live query's results. An unchanged document is decoded once: it stays the same object, or, if it
+ * is undecodable, `policy` is applied to it only once.
+ */
+const makeLiveDecoder = <D>(
+  codec: DocumentCodec.DocumentCodec<D>,
+  handleUndecodable: HandleUndecodable,
+  policy?: OnUndecodable
+) => {
+  const cache = new Unchanged<Found, Found<D> | DocumentDecodeError>()
+  return Effect.fnUntraced(function* (result: LiveResult) {
+    const found: Array<Found<D>> = []
+    const undecodable: Array<DocumentDecodeError> = []
+    const newlyUndecodable: Array<DocumentDecodeError> = []
+    for (const stored of result.found) {
+      let decoded = cache.get(stored)
+      if (decoded === undefined) {
+        decoded = cache.set(stored, Result.merge(yield* Effect.result(codec.decode(stored))))
+        if ("_tag" in decoded) newlyUndecodable.push(decoded)
+      }
+      if ("_tag" in decoded) undecodable.push(decoded)
+      else found.push(decoded)
+    }
+    if (newlyUndecodable.length > 0) yield* handleUndecodable(newlyUndecodable, policy)
+    return { ...result, found, ...(undecodable.length > 0 && { undecodable }) }
+  })
+}

@@ -14,7 +14,7 @@ import * as Result from "effect/Result"
 import type * as Scope from "effect/Scope"
 import { copyToSlab } from "@distri/raft/wire/copyToSlab"
 import { isUserOperation, type Sender, type UserOperation } from "@distri/store/command/Command"
-import type { Refused } from "@distri/store/command/Refusal"
+import { InvalidCommand, type Refused } from "@distri/store/command/Refusal"
 import type { Written } from "@distri/store/command/Result"
 import * as Validate from "@distri/store/command/validate"
 import { keyName } from "@distri/store/state/resultFingerprints"
@@ -24,14 +24,13 @@ import * as Work from "@distri/store/Work"
 import type { ReplicatedLog } from "@distri/log/protocol/ReplicatedLog"
 import { CurrentRequest, type Request } from "@distri/rpc/request/RequestContext"
 import type { WriteError } from "../protocol/DatabaseError.ts"
-import type { WriteOptions, Documents } from "../protocol/Documents.ts"
+import type { Documents, WriteOptions } from "../protocol/Documents.ts"
 import type { FunctionHost } from "./FunctionHost.ts"
 import type { Slot } from "./references/cascadeGate.ts"
 import * as Checks from "./checks.ts"
 import * as GeneratedKeys from "./upkeep/generatedKeys.ts"
 import type { Limits } from "./replica/limits.ts"
 import type { MissingIndexes } from "./missingIndexes.ts"
-import { refuseOwners } from "./ownerSwaps.ts"
 import type { Reads } from "./reads/reads.ts"
 import * as Pacer from "../caller/pacer.ts"
 import * as Propose from "./writes/propose.ts"
@@ -43,7 +42,7 @@ import { CurrentReferences } from "./references/references.ts"
 import * as Relied from "./reliedWrites.ts"
 import type { Replica } from "./replica/replica.ts"
 import type { Caller } from "./replica/retryPolicy.ts"
-import { systemWriteError } from "./replica/systemCollections.ts"
+import { schedulesCollection, systemWriteError } from "./replica/systemCollections.ts"
 import type { Throttle } from "./bounds/throttle.ts"
 import { withIds } from "../caller/withIds.ts"
 import * as WriteSession from "../caller/writeSession.ts"
@@ -270,3 +269,31 @@ const owns = ({ sessions }: State, owner: string, session: string): boolean => {
 }
 
 const sessionExpired = (session: string): Refused => ({ _tag: "SessionExpired", session })
+
+/**
+ * Refuses a bulk load that would delete a document for a moment, if the document would lose its schedules by that (BK35).
+ *
+ * `batch` has the key of a swap, and so writes one collection.
+ */
+const refuseOwners = (
+  read: Reads["read"],
+  batch: Extract<UserOperation, { _tag: "Batch" }>
+): Effect.Effect<void, WriteError> => {
+  const deletes = batch.operations.filter((each) => each._tag === "DeleteDocument")
+  if (deletes.length === 0) return Effect.void
+  const { collection } = deletes[0]!
+  const filter = { ownerCollection: collection, ownerId: { $in: deletes.map(({ id }) => id) } }
+  return Effect.matchEffect(read({ collection: schedulesCollection, filter }, { limit: 1 }), {
+    onFailure: (error) => {
+      if (error._tag === "CollectionNotFound") return Effect.void
+      return error._tag === "Overloaded" || error._tag === "Unavailable"
+        ? Effect.fail(error)
+        : Effect.die(error)
+    },
+    onSuccess: ({ found: [schedule] }) => {
+      if (schedule === undefined) return Effect.void
+      const issue = `${JSON.stringify(schedule.document["ownerId"])} of ${collection} swaps a unique key with more documents than fit into one write, which could delete its schedules; first give it an unused key`
+      return Effect.fail(new InvalidCommand({ path: "", issue }))
+    }
+  })
+}

@@ -11,22 +11,23 @@ import * as DateTime from "effect/DateTime"
 import * as Effect from "effect/Effect"
 import * as Semaphore from "effect/Semaphore"
 import * as Stream from "effect/Stream"
-import * as Backup from "./Backup.ts"
 import { leaderTask, type Stepped } from "@distri/log/leaderTask"
 import { ReplicatedLog } from "@distri/log/protocol/ReplicatedLog"
 import { monotonicMs, monotonicMsOf } from "@distri/rpc/base/monotonicMs"
+import type { Storage } from "@distri/database/protocol/storage/Storage"
+import type { StorageError } from "@distri/database/protocol/storage/StorageError"
+import { RawDatabase } from "@distri/database/node/RawDatabase"
+import * as Backup from "./Backup.ts"
 import * as Archive from "./Archive.ts"
 import type { History } from "./History.ts"
 import type { Link } from "./pure/ArchiveKeys.ts"
-import { kindOf } from "./pure/LogArchive.ts"
+import { kindOf, type LogArchive } from "./pure/LogArchive.ts"
 import * as StoredBackups from "./pure/StoredBackups.ts"
-import type { Storage } from "@distri/database/protocol/storage/Storage"
-import type { StorageError } from "@distri/database/protocol/storage/StorageError"
 import type { BackupSchedule } from "./BackupService.ts"
 import type { Claims } from "./claim.ts"
-import { rotate } from "./rotation.ts"
 import type { Shipper } from "./shipper.ts"
-import { RawDatabase } from "@distri/database/node/RawDatabase"
+import * as ArchiveKeys from "./pure/ArchiveKeys.ts"
+import * as Retention from "./pure/Retention.ts"
 
 const minuteMs = 60_000
 const hourMs = 60 * minuteMs
@@ -258,4 +259,37 @@ const take = Effect.fnUntraced(function* (
   yield* storage.put(keys.verified, Stream.empty)
   yield* Effect.logInfo(`stored and verified the backup ${name}, of version ${version}`)
   return name
+})
+
+/**
+ * Deletes old backups, and then the log that only they needed. The next rotation finishes an interrupted one (CB7).
+ *
+ * `archive` must be a complete listing (SO12), because a chain whose backups it lacks is deleted.
+ */
+export const rotate = Effect.fnUntraced(function* (
+  storage: Storage["Service"],
+  archive: LogArchive,
+  rotation: Retention.Rotation
+) {
+  const outdated = Retention.outdatedBackups(archive, rotation)
+  for (const { name } of outdated) {
+    const keys = StoredBackups.keysOf(name)
+    yield* storage.delete(keys.verified)
+    yield* storage.delete(keys.bytes)
+  }
+  const backups = archive.backups.filter((backup) => !outdated.includes(backup))
+  const unneeded = Retention.unneeded({ ...archive, backups }, rotation.shipping)
+  // Of a day's thousands of requests, a few may fail.
+  const remove = ({ key }: { readonly key: string }) =>
+    Effect.retry(storage.delete(key), { times: 2 })
+  for (const { chain, hours, links } of unneeded) {
+    for (const hour of hours) {
+      const segments = yield* Archive.segmentsIn(storage, chain, hour)
+      yield* Effect.forEach(segments, remove, { concurrency: 16, discard: true })
+      yield* remove({ key: ArchiveKeys.hourKey(chain.name, hour) })
+    }
+    yield* Effect.forEach(links, remove, { discard: true })
+  }
+  for (const { chain, hasUnneededMarker } of unneeded)
+    if (hasUnneededMarker) yield* remove({ key: ArchiveKeys.abandonedKey(chain.name) })
 })

@@ -1,20 +1,27 @@
 /** Counts what a declared bound would delete, or puts it into force (KP5). Fails with a message for the operator. */
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
+import * as Struct from "effect/Struct"
 import * as Base from "@distri/store/state/Base"
 import * as Tree from "@distri/store/tree/Tree"
 import type { Any } from "@distri/database/collection/schema/Definition"
 import * as IndexBuilds from "@distri/database/collection/IndexBuilds"
-import { isIndexed } from "@distri/database/collection/schema/keep"
+import { isIndexed, pathsOf } from "@distri/database/collection/schema/keep"
 import * as Bounds from "@distri/database/node/bounds/bounds"
 import { lacksRoomForIndex } from "@distri/database/node/upkeep/buildSteps"
 import type { Host } from "@distri/functions/Host"
 import { sourceOf } from "@distri/functions/stored/scan"
+import * as KeyText from "@distri/store/state/KeyText"
+import type { Stored } from "@distri/store/state/State"
+import { compare } from "@distri/store/value/Compare"
+import { DbRead } from "@distri/functions/DbRead"
+import type * as LocalQueries from "@distri/functions/node/LocalQueries"
+import { asSystem } from "@distri/functions/System"
+import { lowestAt } from "@distri/database/collection/schema/schemaFields"
 import { audit } from "../node/audit.ts"
 import { deleteUnchanged } from "./deletes.ts"
-import { countExcess, findPendingUpgrade } from "./groups.ts"
+import { countExcess, findPendingUpgrade, isKey, valueAt } from "./groups.ts"
 import type { Runners } from "./trimmer.ts"
-import { visitExcess } from "./unindexed.ts"
 
 export const apply = Effect.fnUntraced(function* (
   runners: Runners,
@@ -85,4 +92,62 @@ const makeRoomForIndex = Effect.fnUntraced(function* (
     yield* Effect.fail(
       `the documents beyond the bound of "${collection}" are deleted, but the database still has no room for its index, so it deletes no more; make room, or deploy a lower bound, and repeat this command`
     )
+})
+
+const pageSize = 500
+
+/**
+ * Finds the documents beyond a bound without its index, for which a full database has no room (KP5).
+ *
+ * It reads the collection once, by id, and remembers the positions of at most twice the documents to keep.
+ *
+ * Passes them to `visit` in batches, with only their id, `by` and `per`. Returns their number.
+ */
+const visitExcess = Effect.fnUntraced(function* (
+  queries: LocalQueries.Run,
+  definition: Any,
+  visit: (excess: ReadonlyArray<Stored>) => Effect.Effect<unknown, unknown>
+) {
+  const { collection, declaredBound, document: schema } = definition
+  const { by, newest, per } = declaredBound!
+  const fields = ["_id", ...pathsOf(declaredBound!).map((path) => path.split(".")[0]!)]
+  const typeOfBy = typeof lowestAt(schema.ast, by)
+  const newestFirst = ({ document: a }: Stored, { document: b }: Stored) =>
+    compare(valueAt(b, by), valueAt(a, by)) || compare(b._id, a._id)
+  const groups = new Map<string, Array<Stored>>()
+  const excess: Array<Stored> = []
+  let count = 0
+  const cut = (group: Array<Stored>) => {
+    group.sort(newestFirst)
+    for (const stored of group.splice(newest)) excess.push(stored)
+  }
+  const flush = Effect.whileLoop({
+    while: () => excess.length > 0,
+    body: () => {
+      const batch = excess.splice(-pageSize)
+      count += batch.length
+      return visit(batch)
+    },
+    step: () => {}
+  })
+
+  let page: ReadonlyArray<Stored> = []
+  do {
+    const filter = { _id: { $gt: page.at(-1)?.document._id ?? "" } }
+    const read = { collection, filter, sort: [["_id", 1]], limit: pageSize } as const
+    page = yield* queries("distri/Keep", asSystem(DbRead.use(({ find }) => find(definition, read))))
+    for (const stored of page) {
+      const [position, key] = [valueAt(stored.document, by), valueAt(stored.document, per)]
+      if (!isKey(position) || typeof position !== typeOfBy) continue
+      if (per !== undefined && !isKey(key)) continue
+      const group = groups.get(KeyText.of(key)) ?? []
+      groups.set(KeyText.of(key), group)
+      group.push({ ...stored, document: Struct.pick(stored.document, fields) as never })
+      if (group.length === 2 * newest) cut(group)
+    }
+    yield* flush
+  } while (page.length === pageSize)
+  groups.forEach(cut)
+  yield* flush
+  return count
 })

@@ -30,7 +30,6 @@ import { asSystem } from "@distri/functions/System"
 import { leaderTask, type Stepped } from "@distri/log/leaderTask"
 import { Backlog, type Group, groupsMax } from "./pure/Backlog.ts"
 import { isTransient } from "../upgrades/rewriting.ts"
-import * as Backpressure from "./backpressure.ts"
 import { deleteUnchanged } from "./deletes.ts"
 import {
   findObstacle,
@@ -51,7 +50,7 @@ interface Trimmer extends Runners {
   readonly definition: Any
   readonly filterOf: (key: Value) => Fields
   readonly backlog: Backlog
-  readonly backpressure: Backpressure.Backpressure
+  readonly backpressure: Backpressure
   /** By group: the documents whose delete has failed. The steps pass over them until the next retry. */
   readonly held: Map<string, { readonly key: Value; readonly ids: Set<string> }>
   retriedMs: number
@@ -116,7 +115,7 @@ const makeTrimmer = (runners: Runners, definition: Any) => {
     definition,
     filterOf,
     backlog,
-    backpressure: Backpressure.make(host, definition),
+    backpressure: makeBackpressure(host, definition),
     held,
     retriedMs: 0,
     debt: 0,
@@ -290,3 +289,50 @@ const readExcess = Effect.fnUntraced(function* (
   }
   return { documents: [...byId.values()], hasMore }
 })
+
+export type Backpressure = ReturnType<typeof makeBackpressure>
+
+/**
+ * Tells all nodes that the deletes of a bound are far behind, so that each delays its inserts (KP8).
+ *
+ * Only the leader knows that. It stores a marker beside the bound, which is a stored format. A new leader removes the
+ * marker unless it is behind too.
+ */
+const makeBackpressure = (host: Host, definition: Any) => {
+  const marker = { collection: Bounds.collection, id: `${definition.collection} is behind` }
+  const isMarked = () => recordIn(host.current(), marker.id) !== undefined
+  let [isBehind, wake] = [false, () => {}]
+  const update = () => {
+    const isSignaled =
+      isMarked() && inForce(host.current(), definition) !== undefined && !WriteHold.isHeld(host)
+    host.throttle?.set(definition.collection, isBehind || isSignaled)
+    wake()
+  }
+  return {
+    /** Call it when the stored bounds change, or a hold begins or ends. */
+    update,
+    set: (value: boolean) => {
+      if (isBehind === value) return
+      isBehind = value
+      update()
+    },
+    /** Never ends. */
+    publish: leaderTask({
+      name: `the bound of "${definition.collection}"`,
+      onChange: (given) => void (wake = given),
+      hasWork: () => isBehind !== isMarked() && !WriteHold.isHeld(host),
+      step: () =>
+        host
+          .write(
+            isBehind
+              ? { _tag: "UpdateDocument", ...marker, replace: { _id: marker.id }, upsert: true }
+              : { _tag: "DeleteDocument", ...marker }
+          )
+          .pipe(
+            // An earlier leader has removed it.
+            Effect.catchTag("BatchRefused", () => Effect.void),
+            Effect.as({ weight: 0 })
+          )
+    })
+  }
+}

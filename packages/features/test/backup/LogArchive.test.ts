@@ -1,16 +1,16 @@
 import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
-import { rotate } from "../../src/backup/rotation.ts"
-import * as Archive from "../../src/backup/Archive.ts"
 import { MemoryBucket } from "@distri/database/protocol/storage/MemoryBucket"
+import { refused } from "@distri/database/protocol/storage/StorageError"
+import { rotate } from "../../src/backup/backups.ts"
+import * as Archive from "../../src/backup/Archive.ts"
 import * as ArchiveKeys from "../../src/backup/pure/ArchiveKeys.ts"
 import { pathFrom } from "../../src/backup/pure/LogArchive.ts"
 import * as LogSegment from "../../src/backup/pure/LogSegment.ts"
 import { outdatedBackups } from "../../src/backup/pure/Retention.ts"
 import { latestOf } from "../../src/backup/pure/Staleness.ts"
 import { segmentTools } from "../../src/backup/segmentTools.ts"
-import { refused } from "@distri/database/protocol/storage/StorageError"
 
 const entries = [
   { index: 5, time: 1000, kind: "command", data: new Uint8Array(2000).fill(7) },

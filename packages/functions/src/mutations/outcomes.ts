@@ -11,6 +11,7 @@ import { memoize } from "effect/Function"
 import * as Result from "effect/Result"
 import type { AST } from "effect/SchemaAST"
 import * as Struct from "effect/Struct"
+import type * as Schema from "effect/Schema"
 import * as Mutations from "@distri/store/apply/mutations"
 import type { Batch, Mutation } from "@distri/store/command/Command"
 import type { State } from "@distri/store/state/State"
@@ -40,7 +41,6 @@ import * as Service from "@distri/rpc/service/Service"
 import * as SlotKey from "@distri/rpc/request/SlotKey"
 import { digestOf } from "@distri/rpc/base/keyDigest"
 import type { Keyring, Secret } from "../Keyring.ts"
-import { earlierFormsOf } from "./earlierForms.ts"
 import * as KeyedOutcomes from "./keyedOutcomes.ts"
 import * as ScratchOutcomes from "./scratchOutcomes.ts"
 import * as Limits from "../limits.ts"
@@ -288,4 +288,39 @@ export const replay = (
     `${name} has ended with a ${kind} that the schema of this node cannot read: ${value.failure}`,
     { started: true }
   )
+}
+
+/** These bound the work for a key that is really reused. The last fields of a payload are the likeliest to be new. */
+const [charactersMax, fieldsMax] = [2 ** 22, 4]
+
+/**
+ * Finds the forms that an earlier release may have given the same payload (FN3).
+ *
+ * A key is bound to the decoded payload. If a release adds a field with a default, an unchanged retry therefore looks
+ * like another call, until that field is left out again.
+ *
+ * The JSON of the payload, without each combination of the fields that only have their defaults.
+ */
+const earlierFormsOf = (schema: Schema.Top, payload: unknown): ReadonlyArray<string> => {
+  const { decode, encode } = jsonText(schema)
+  const json = Result.getOrElse(encode(payload), () => "null").trimEnd()
+  const names = new Set<string>()
+  const value: unknown = JSON.parse(json, function (this: unknown, name, member) {
+    if (!Array.isArray(this)) names.add(name)
+    return member
+  })
+  names.delete("")
+  const without = (omitted: ReadonlyArray<string>) =>
+    JSON.stringify(value, (name, member) => (omitted.includes(name) ? undefined : member))
+  const hasDefault = (name: string) =>
+    Result.merge(Result.flatMap(decode(without([name])), encode)).trimEnd() === json
+  const triedMax = Math.floor(Math.min(100, charactersMax / json.length))
+  return [...names]
+    .toReversed()
+    .slice(0, triedMax)
+    .filter(hasDefault)
+    .slice(0, fieldsMax)
+    .reduce<Array<Array<string>>>((all, name) => all.flatMap((it) => [it, [...it, name]]), [[]])
+    .slice(1)
+    .map(without)
 }

@@ -4,17 +4,20 @@ import { identity } from "effect/Function"
 import * as Pool from "effect/Pool"
 import * as Queue from "effect/Queue"
 import type * as Scope from "effect/Scope"
+import * as Latch from "effect/Latch"
 import { Unavailable } from "@distri/log/protocol/ReplicatedLog"
 import type { PostgresOptions } from "./PostgresOptions.ts"
-import { overrideSql } from "./connection.ts"
+import { type Connection, overrideSql, queryJson, transact } from "./connection.ts"
 import * as Connector from "./connector.ts"
-import * as Eras from "./eras.ts"
-import { type Failure, poolSize } from "./failure.ts"
+import { explain, type Failure, poolSize } from "./failure.ts"
 import * as Migrator from "./migrator.ts"
 import * as Options from "./options.ts"
 import * as Problems from "./problems.ts"
 import * as Schema from "./schema.ts"
 import type { Rows, Send, Statement } from "../sql/statements.ts"
+import * as Eras from "../sql/eras.ts"
+import { within } from "./connector.ts"
+import * as Copies from "./copies.ts"
 
 /** A statement waits for a lock for 4 s at most. */
 export interface Server {
@@ -63,7 +66,7 @@ export const open = Effect.fnUntraced(function* (
   const problems = yield* Problems.make(connector, name)
   const { fail } = problems
   const overrides = { sql: overrideSql(name, /* isLocal */ true) }
-  const eras = yield* Eras.make(connector, problems, name, hasEraEnded)
+  const eras = yield* makeEras(connector, problems, name, hasEraEnded)
   if (isMigrating) yield* Migrator.finish(connector, name)
   const { pool, discard } = yield* makePool(connector, eras, name, cluster)
 
@@ -121,7 +124,7 @@ export const open = Effect.fnUntraced(function* (
 
 const makePool = Effect.fnUntraced(function* (
   { connect }: Connector.Connector,
-  eras: Eras.Keeper,
+  eras: Keeper,
   name: string,
   cluster: string
 ) {
@@ -159,3 +162,47 @@ const listen = Effect.fnUntraced(function* (
   yield* Effect.addFinalizer(() => Effect.sync(() => socket.destroy()))
   for (;;) onCommit(Number((yield* Queue.takeAll(notifications)).at(-1)!.payload))
 }, Effect.scoped)
+
+export type Keeper = Effect.Success<ReturnType<typeof makeEras>>
+
+const retryMs = 250
+/** How long a starting node waits for the commit. */
+const startMs = 5000
+
+/**
+ * Begins a new era when the last has ended. That is a commit, which may wait for a synchronous standby.
+ * So it runs beside the reads, and only writes wait for it.
+ */
+const makeEras = Effect.fnUntraced(function* (
+  { connect }: Connector.Connector,
+  { fail }: Problems.Problems,
+  name: string,
+  isDueAtStart: boolean
+) {
+  const schema = `"${name}"`
+  const isDue = Latch.makeUnsafe(isDueAtStart)
+  const hasBegun = Latch.makeUnsafe(!isDueAtStart)
+  const mayBegin = (connection: Connection) =>
+    Effect.tap(queryJson<boolean>(connection, Eras.hasEnded(`${schema}.`)), (hasEnded) =>
+      hasEnded ? Copies.check(connection, name) : Effect.void
+    )
+  const begin = Effect.gen(function* () {
+    yield* isDue.close
+    const connection = yield* connect
+    if (yield* mayBegin(connection))
+      yield* transact(connection, name, `select ${schema}.lock_2()`, Eras.next)
+    yield* hasBegun.open
+  }).pipe(
+    Effect.scoped,
+    within(10_000),
+    Effect.catch(fail),
+    Effect.catch(() => Effect.delay(isDue.open, retryMs))
+  )
+  yield* Effect.forkScoped(Effect.forever(Effect.andThen(isDue.await, begin)))
+  yield* Effect.timeoutOption(hasBegun.await, startMs)
+  return {
+    /** For each new connection. Fails while the tables are being filled. */
+    check: (connection: Connection) => Effect.when(isDue.open, mayBegin(connection)),
+    onError: (error: Error) => (explain(error).code === Eras.ended ? isDue.open : Effect.void)
+  }
+})

@@ -28,13 +28,13 @@ import { sinkIn } from "../request/FailureSink.ts"
 import { type Admit, advertisedEndpoints, makeAdmit } from "./admit.ts"
 import { TimeSlice } from "../admission/timeSlice.ts"
 import { RequestTable } from "./requestTable.ts"
-import { shared } from "./sharedEndpoint.ts"
 import { SlotsByService } from "../admission/slotsByService.ts"
 import * as Admission from "../admission/pure/Admission.ts"
-import type { Principal, Callers } from "../request/Access.ts"
+import type { Callers, Principal } from "../request/Access.ts"
 import * as Service from "../service/Service.ts"
 import type { ConnectionLimits } from "../wire/Handshake.ts"
 import type { LoadHead } from "../wire/Wire.ts"
+import { background, CurrentTimeshare, partyOfCaller, setTask, Task } from "../admission/task.ts"
 
 /** The types with which a connection submits a request and receives the reply. @category models */
 export type { Caller, OpenStream, Respond } from "./requestTable.ts"
@@ -373,3 +373,48 @@ const requestStatsOf = (
       }))
   }
 })
+
+/**
+ * Runs each request of an endpoint as a task of the node's thread, which starts in its turn (`timeshare.ts`).
+ *
+ * A peer shares nothing.
+ */
+const shared = (
+  endpoint: Endpoint.Endpoint,
+  context: Context.Context<never>
+): Endpoint.Endpoint => {
+  const timeshare = Context.getOrUndefined(context, CurrentTimeshare)
+  if (timeshare === undefined) return endpoint
+  const { name, options, streamKind } = endpoint
+  // The others keep the cloud going, or mostly wait. The direct writes of a session keep their order.
+  const takesTurns = !options.always && !options.waits && streamKind === undefined
+  const mayStartLate = takesTurns && options.access !== "database"
+  // Once it has begun, a mutation may hold keys that others wait for.
+  const restsOnlyAtStart = options.kind === "mutation"
+
+  const start: Endpoint.Endpoint["start"] = (
+    target,
+    body,
+    request,
+    identity,
+    onEnd,
+    stream,
+    span
+  ) => {
+    const party = options.always ? background : (request.party ?? partyOfCaller(identity))
+    const task = new Task(party, name)
+    setTask(request, task)
+    const nowMs = timeshare.nowMs()
+    if (takesTurns) timeshare.ask(party, nowMs)
+    let turn = mayStartLate && party !== background ? timeshare.turnOf(task, nowMs) : undefined
+    if (restsOnlyAtStart) {
+      if (turn === undefined) task.mayRest = false
+      else turn = Effect.map(turn, () => void (task.mayRest = false))
+    }
+    const begin = () => endpoint.start(target, body, request, identity, onEnd, stream, span, turn)
+    const fiber = timeshare.run(task, begin, /* isChosen */ false, nowMs)
+    if (fiber !== undefined) timeshare.follow(fiber, task)
+    return fiber
+  }
+  return { ...endpoint, start }
+}

@@ -8,19 +8,26 @@
  * Two tenants get documents of every kind (SIM62), on which others then intrude (SIM63). A service that destroys
  * a tenant is held back until that is done (SIM64).
  */
+import * as DateTime from "effect/DateTime"
 import type * as Service from "@distri/rpc/service/Service"
 import type { Random } from "../random/Random.ts"
 import { type Caller, isIdName } from "./Caller.ts"
 import { returnsData, writes } from "./Calls.ts"
-import { callsToImitate } from "./imitations.ts"
 import { intrusions } from "./intrusions.ts"
 import { documentsOf, isOfAnother, type Lead, needsOf, pastOf } from "./Lead.ts"
-import { type Memory, nameOf, type Source } from "./Memory.ts"
+import { isTime, type Memory, nameOf, type Source, type Value } from "./Memory.ts"
 import { repeatRatioOf } from "./repeats.ts"
 import { type Call, leavesOf, type Step } from "./script/Script.ts"
-import { sessionsLastMs } from "./sessions.ts"
 import { crowd, names } from "./signUps.ts"
-import { isDestructive, isSweep, lonerOf, mayDestroy, type Tenant, tenantsOf } from "./tenants.ts"
+import {
+  above,
+  isDestructive,
+  isSweep,
+  lonerOf,
+  mayDestroy,
+  type Tenant,
+  tenantsOf
+} from "./tenants.ts"
 
 interface Parts {
   readonly random: Random
@@ -402,3 +409,47 @@ const rankOf = ({ destroys, service }: Lead) =>
   destroys ? 3 : isDestructive(service) ? 2 : Number(writes(service))
 
 const wear = ({ successes, tries }: Lead) => successes.length + tries / 3
+
+/**
+ * Finds the calls that would give a tenant the documents that jobs have so far written only for another (SIM80). Such a
+ * document may need a rare combination of values, as an incident needs a failing URL and few retries.
+ *
+ * `waits`: the ids of the steps in which only jobs have run.
+ */
+const callsToImitate = (
+  memory: Memory,
+  tenant: Tenant,
+  waits: ReadonlySet<number>
+): ReadonlyArray<Call> => {
+  const owned = new Set(memory.documents.filter(tenant.owns).map(({ collection }) => collection))
+  const missing = memory.documents.filter(
+    ({ collection, steps }) => waits.has(steps![0]!) && !owned.has(collection)
+  )
+  const examples = new Map(missing.map((document) => [document.collection, document]))
+  const origins = [...examples.values()].flatMap((document) =>
+    above(memory, [document])
+      .flatMap(({ steps }) => memory.callWithId(steps![0]) ?? [])
+      .toSorted((a, b) => b.id! - a.id!)
+      .slice(0, 1)
+  )
+  return [...new Set(origins)]
+}
+
+const endOf = ({ name, value }: Value): ReadonlyArray<number> => {
+  if (!/expir|until|^exp$/i.test(name)) return []
+  if (isTime(value)) return [DateTime.toEpochMillis(DateTime.makeUnsafe(value))]
+  return typeof value === "number" ? [value] : []
+}
+
+/**
+ * Tells how long the sessions of the signed-in users will last, since a skip of the clocks could end them.
+ *
+ * The time until the first expiry in a user, or in a document that a user names.
+ */
+const sessionsLastMs = (memory: Memory): number => {
+  const named = memory.signedIn.flatMap(({ values }) =>
+    values.flatMap(({ value }) => memory.withId(value))
+  )
+  const ends = [...memory.signedIn, ...named].flatMap(({ values }) => values.flatMap(endOf))
+  return Math.min(...ends.map((endMs) => endMs - memory.nowMs).filter((ms) => ms > 0))
+}

@@ -10,11 +10,15 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Layer from "effect/Layer"
+import * as Schedule from "effect/Schedule"
 import { Client } from "@distri/core/Client"
 import type { CloudNodeOptions } from "@distri/core/cloud/options/CloudNodeOptions"
 import { Database } from "@distri/database/node/Database"
 import type * as Service from "@distri/rpc/service/Service"
 import { asSystem } from "@distri/functions/System"
+import type * as Collection from "@distri/database/collection/Collection"
+import { upgradeFailed } from "@distri/functions/node/Inspection"
+import { matchesMax } from "@distri/store/command/Limits"
 import { epochMs } from "../kernel/simClock.ts"
 import type { Steps } from "../kernel/SimKernel.ts"
 import { drawFaults } from "../program/FaultPlan.ts"
@@ -22,19 +26,25 @@ import type { Machine } from "../program/Machine.ts"
 import { machineNames } from "../program/Options.ts"
 import type { SimClient } from "../program/Program.ts"
 import { Random } from "../random/Random.ts"
-import type { OnEnd } from "./Calls.ts"
+import { Calls, obstacleOf, type OnEnd } from "./Calls.ts"
 import type { App, CheckOptions } from "./CheckOptions.ts"
 import * as Coverage from "./Coverage.ts"
-import { collectionsOf, databaseOf, servicesOf } from "./declared.ts"
+import { collectionsOf, databaseOf, findMisfit, servicesOf } from "./declared.ts"
 import { isOfTheCloud } from "./defects.ts"
 import { Director } from "./Director.ts"
 import type { BackupFile } from "./rehearsalBackup.ts"
-import { setupId } from "./Memory.ts"
-import { callForEver } from "./rehearsalCalls.ts"
-import { misfits, missingIndexes, outdatedReads, refusalIn } from "./rehearsalData.ts"
-import { Findings, isCertain, keyOf, type Sighting, withoutData } from "./rehearsalFindings.ts"
+import { type Memory, setupId } from "./Memory.ts"
+import {
+  Findings,
+  isCertain,
+  keyOf,
+  pathsIn,
+  type Sighting,
+  withoutData
+} from "./rehearsalFindings.ts"
 import { accountsOf, crowd, names, signUp } from "./signUps.ts"
 import { finishWork } from "./workflows.ts"
+import { Caller } from "./Caller.ts"
 
 type Side = "old" | "new"
 
@@ -270,3 +280,113 @@ class Rehearsal extends Director {
 }
 
 const idOf = ({ id, subject }: Sighting) => `${subject}/${id}`
+
+interface Options extends Pick<CheckOptions, "except" | "users"> {
+  /** The services to call now. */
+  readonly services: () => ReadonlyArray<Service.Any>
+  readonly memory: Memory
+  readonly nextId: () => number
+  readonly onEnd: OnEnd
+  readonly random: Random
+}
+
+const pauseMs = 100
+/** For each service. More would only pile up in an outage, and take most of the run's time after it. */
+const underWayMax = 3
+
+/**
+ * A client of a rehearsal. It calls the services of its own release, with the values of stored documents.
+ *
+ * Calls the services in turn, for ever.
+ */
+const callForEver = Effect.fnUntraced(function* (options: Options) {
+  const { except = [], memory, nextId, onEnd, random, services, users } = options
+  const calls = new Calls(yield* Client, memory, onEnd)
+  const caller = new Caller(random, memory, users)
+  const underWay = new Map<Service.Any, number>()
+  const count = (service: Service.Any, by: number) =>
+    Effect.sync(() => underWay.set(service, (underWay.get(service) ?? 0) + by))
+  for (let turn = 0; ; turn++) {
+    yield* Effect.sleep(pauseMs)
+    const all = services().filter(
+      (each) => !obstacleOf(each) && !except.some((other) => Object(other)._tag === each._tag)
+    )
+    const service = all[turn % all.length]
+    if (service === undefined || underWay.get(service) === underWayMax) continue
+    const call = caller.draw(service)
+    const request = call && calls.prepare(service, { ...call, id: nextId() })
+    if (request === undefined) continue
+    yield* count(service, 1)
+    yield* Effect.forkChild(Effect.ensuring(calls.make(request), count(service, -1)))
+  }
+})
+
+// Compares what is stored with the collections that a release declares.
+
+type Documents = Database["Service"]["documents"]
+
+const pageSize = 1000
+const whileUnavailable = {
+  while: ({ _tag }: { readonly _tag: string }) =>
+    ["Unavailable", "Ambiguous", "Overloaded"].includes(_tag),
+  schedule: Schedule.spaced("200 millis")
+}
+
+/** Recognizes the end of a node whose declarations the stored data does not allow. Only its first line has no data. */
+const refusalIn = (cause: string): Sighting | undefined => {
+  const [, problem, cure] = /this release cannot start, because (.*?)\. ([A-Z].*)/.exec(cause) ?? []
+  if (problem === undefined) return undefined
+  const paths = pathsIn(cause)
+  const what = `ended, because ${problem}${paths && ` at ${paths}`}`
+  return { rule: "DefinitionRefused", subject: "the run", what, cure: `${cure}.` }
+}
+
+/** What a node lacks of the definitions that it declares, or that its handlers and clients have used. */
+const missingIndexes = (database: Database["Service"] | undefined): Array<Sighting> =>
+  (database?.missingIndexes?.now() ?? []).map(({ collection, command, what }) => ({
+    rule: "IndexMissing",
+    subject: `the collection ${collection}`,
+    what: `lacks ${what}`,
+    cure: `To add it, run: ${command}`
+  }))
+
+/** At twice as many, a mutation fails. */
+const examinedMax = matchesMax / 2
+
+/** The reads that have had to upgrade documents. Their results are right, so only a large one is a fault (DB73). */
+const outdatedReads = (database: Database["Service"] | undefined): Array<Sighting> =>
+  [...(database?.host?.censuses.slowReads.values() ?? [])].map((read) => ({
+    rule: read.examined > examinedMax ? "OutdatedRead" : "Note",
+    subject: read.handler,
+    what: `reads ${read.collection} by ${read.fields.join(", ")}, which only an upgrade or a default supplies`,
+    cause: `it has examined ${read.examined} documents`,
+    cure: `Until the migration, no index on those fields can be used, and a mutation fails beyond ${matchesMax} documents. Filter the query by another field too, or deploy it after the migration.`
+  }))
+
+/** The documents that fit neither the schema nor one of its upgrades. */
+const misfits = Effect.fnUntraced(function* (documents: Documents, definition: Collection.Any) {
+  const { collection } = definition
+  const all: Array<Sighting> = []
+  let cursor: string | undefined
+  do {
+    const page = yield* Effect.retry(
+      documents.read({ collection }, { limit: pageSize, cursor }),
+      whileUnavailable
+    )
+    for (const found of page.found) {
+      const misfit = yield* findMisfit(definition, found)
+      if (misfit === undefined) continue
+      const what = misfit.hasThrown ? "make the schema throw" : describeIssue(misfit.issue)
+      const cure = "Make the field optional, give it a default, or add a Collection.upgrade."
+      const subject = `documents of ${collection}`
+      all.push({ rule: "DocumentMisfit", subject, what, id: String(found.document["_id"]), cure })
+    }
+    cursor = page.next
+  } while (cursor !== undefined)
+  return all
+})
+
+const describeIssue = (issue: string) =>
+  issue.startsWith(upgradeFailed)
+    ? "make an upgrade throw"
+    : `do not match the schema at ${pathsIn(issue) || "the top level"}`

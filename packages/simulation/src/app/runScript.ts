@@ -5,11 +5,12 @@ import * as References from "effect/References"
 import * as Schema from "effect/Schema"
 import { Client } from "@distri/core/Client"
 import type { CloudNodeOptions } from "@distri/core/cloud/options/CloudNodeOptions"
-import { Witness } from "@distri/functions/node/Inspection"
+import { Witness, type WriteWitness } from "@distri/functions/node/Inspection"
 import * as ImpureQueries from "@distri/functions/queries/ImpureQueries"
 import { Uptime } from "@distri/rpc/base/Uptime"
 import * as Parts from "@distri/rpc/codec/values/Parts"
 import type * as Service from "@distri/rpc/service/Service"
+import { callSitesOf, placeOf } from "@distri/rpc/base/callSites"
 import { findUntrackedWork } from "../kernel/platform/findUntrackedWork.ts"
 import type { Machine } from "../program/Machine.ts"
 import { InvalidRun } from "../program/Options.ts"
@@ -33,8 +34,35 @@ import { drawRequests, isRoute } from "./Routes.ts"
 import { type Call, callsOf, type Script, type Step } from "./script/Script.ts"
 import { Sharing } from "./Sharing.ts"
 import { type Accounts, accountsOf, crowd } from "./signUps.ts"
-import { UnrunWrites } from "./UnrunWrites.ts"
 import { show, type Violation } from "./Violation.ts"
+
+/**
+ * Finds the writes whose `yield*` a program has forgotten (SIM55). They fail no check, since a program may also
+ * build an effect for a case that does not come. Unlike `distri dev`, a check sees all runs of a line, and so needs
+ * no source.
+ */
+export class UnrunWrites {
+  /** By the name of the write and its line. */
+  private readonly hasRun = new Map<string, boolean>()
+
+  readonly witness: WriteWitness = (name, effect, trace) => {
+    // Most of these only read.
+    if (name === "asSystem") return effect
+    const caller = callSitesOf(trace)[1]
+    const site = caller?.file ? `${name} at ${placeOf(caller).split(/[/\\]/).at(-1)}` : name
+    if (!this.hasRun.has(site)) this.hasRun.set(site, false)
+    return Effect.suspend(() => {
+      this.hasRun.set(site, true)
+      return effect
+    })
+  }
+
+  get notes(): ReadonlyArray<string> {
+    return [...this.hasRun].flatMap(([site, hasRun]) =>
+      hasRun ? [] : `${site} was called, but never ran. Is a yield* missing?`
+    )
+  }
+}
 
 /** A broken rule, and the steps up to it. */
 export interface Finding {

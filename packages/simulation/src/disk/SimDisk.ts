@@ -7,12 +7,11 @@
  * Abandon the fibers of an ended process instead of interrupting them: their finalizers would wait forever
  * for the disk.
  */
-import type { Disk, DiskFailed } from "@distri/log/storage/Disk"
 import * as Effect from "effect/Effect"
-import { runWithHooks, type DiskHooks, type DiskOperation, failOperation } from "./DiskHooks.ts"
-import type { DiskImage } from "./DiskImage.ts"
+import type { Disk, DiskFailed, DiskFile } from "@distri/log/storage/Disk"
+import { type DiskHooks, type DiskOperation, failOperation, runWithHooks } from "./DiskHooks.ts"
+import type { DiskImage, ProcessLifetime } from "./DiskImage.ts"
 import type { SimFile } from "./SimFile.ts"
-import * as SimHandle from "./simHandle.ts"
 import { parentOf } from "./DirectoryEntries.ts"
 
 /**
@@ -46,9 +45,7 @@ export const make = (image: DiskImage, hooks: DiskHooks = {}): Disk["Service"] =
     open: (path, mode) =>
       Effect.andThen(
         mode === "create" ? run("open", path, () => createIfMissing(image, path)) : Effect.void,
-        runOnFile("open", path, (file) =>
-          Effect.succeed(SimHandle.open(simProcess, file, mode === "read"))
-        )
+        runOnFile("open", path, (file) => Effect.succeed(open(simProcess, file, mode === "read")))
       ),
     list: (directory) =>
       run("list", directory, () =>
@@ -78,4 +75,53 @@ const createIfMissing = (image: DiskImage, path: string): Effect.Effect<void, Di
   return image.hasDirectory(parentOf(path))
     ? Effect.sync(() => image.create(path))
     : failOperation("open", path, "NotFound")
+}
+
+/**
+ * Implements `DiskFile`, the handle of an open file, on a simulated disk.
+ *
+ * Opens `file`. The handle stays valid if the file is renamed or removed.
+ */
+const open = (
+  process: {
+    readonly image: DiskImage
+    readonly hooks: DiskHooks
+    readonly lifetime: ProcessLifetime
+  },
+  file: SimFile,
+  isReadOnly: boolean
+): DiskFile => {
+  const writeAt: DiskFile["writeAt"] = (offset, bytes) =>
+    runWithHooks(process, "writeAt", file.path, () => {
+      if (isReadOnly) return failOperation("writeAt", file.path, "Denied")
+      const { capacityBytes, usedBytes } = process.image
+      const growthBytes = offset + bytes.length - file.size
+      return growthBytes > 0 && usedBytes + growthBytes > capacityBytes
+        ? failOperation("writeAt", file.path, "NoSpace")
+        : Effect.sync(() => file.write(offset, bytes))
+    })
+  // A failed sync loses the written sectors: reads still return them, but no later sync persists them.
+  const syncWithHooks = (persist: () => void, lose: () => void) =>
+    Effect.suspend(() => runWithHooks(process, "sync", file.path, () => Effect.sync(persist), lose))
+  return {
+    size: Effect.suspend(() =>
+      runWithHooks(process, "size", file.path, () => Effect.succeed(file.size))
+    ),
+    readAt: (offset, length) =>
+      runWithHooks(process, "readAt", file.path, () => Effect.succeed(file.read(offset, length))),
+    writeAt,
+    sync: syncWithHooks(
+      () => file.sync(),
+      () => file.failSync()
+    ),
+    // `DiskHooks` see two operations, so that a crash can happen between the write and the sync.
+    writeDurably: (offset, bytes) =>
+      Effect.andThen(
+        writeAt(offset, bytes),
+        syncWithHooks(
+          () => file.syncWrite(offset, bytes.length),
+          () => file.failSyncWrite(offset, bytes.length)
+        )
+      )
+  }
 }

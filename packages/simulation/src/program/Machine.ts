@@ -1,8 +1,4 @@
 /** A simulated machine that starts, pauses, crashes and restarts the process of one node or client. */
-import { Load } from "@distri/rpc/base/Load"
-import { Simulator } from "@distri/core/cloud/Simulator"
-import type { MemoryBucket } from "@distri/database/protocol/storage/MemoryBucket"
-import { StandIn } from "@distri/database/protocol/storage/Storage"
 import * as Context from "effect/Context"
 import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
@@ -12,6 +8,10 @@ import * as Layer from "effect/Layer"
 import * as Logger from "effect/Logger"
 import * as EffectRandom from "effect/Random"
 import type * as Scope from "effect/Scope"
+import { Load } from "@distri/rpc/base/Load"
+import { type SimulatedProcess, simulatedProcess, Simulator } from "@distri/core/cloud/Simulator"
+import type { MemoryBucket } from "@distri/database/protocol/storage/MemoryBucket"
+import { StandIn } from "@distri/database/protocol/storage/Storage"
 import { simRandom, simSecureRandom } from "../kernel/simRandom.ts"
 import { SimProcess } from "../kernel/SimProcess.ts"
 import type { Host } from "../net/Host.ts"
@@ -19,10 +19,10 @@ import type { SimNet } from "../net/SimNet.ts"
 import * as SimTransport from "../net/SimTransport.ts"
 import { Random } from "../random/Random.ts"
 import { builtInDisk, type BuiltInDisk } from "./disks.ts"
-import { exposeProcess } from "./exposeProcess.ts"
 import type { Crash } from "./Fault.ts"
 import type { Journal } from "./Journal.ts"
 import type { Hardware, Services } from "./Program.ts"
+import { active } from "../kernel/platform/replace.ts"
 
 interface Options {
   readonly seed: number
@@ -251,4 +251,17 @@ export class Machine {
       if (!hasRestarted) this.boot()
     })
   }
+}
+
+const exposed = new WeakMap<SimProcess, SimulatedProcess>()
+
+/** Lets `connect` of `distri/promises`, which is called outside of any fiber, find its process (SIM23). */
+const exposeProcess = (process: SimProcess, parts: SimulatedProcess): void => {
+  exposed.set(process, parts)
+  simulatedProcess.current = current
+}
+
+const current = () => {
+  const caller = active.kernel?.currentProcess
+  return caller && exposed.get(caller)
 }

@@ -10,22 +10,27 @@
  * In the liveness phase the nodes recover without faults. `Program.ts` explains `verify` and the digests. A
  * run depends only on its options (SIM1). The real clock is read only to enforce `Budget.realMs`.
  */
+import * as Effect from "effect/Effect"
+import * as Cause from "effect/Cause"
+import * as Exit from "effect/Exit"
+import * as Result from "effect/Result"
+import type * as Fiber from "effect/Fiber"
 import { makeWarnOnce } from "@distri/rpc/base/Options"
 import * as Verdict from "@distri/rpc/base/Verdict"
-import * as Effect from "effect/Effect"
+import { childrenOf } from "@distri/rpc/base/effectInternals"
 import { drive } from "../kernel/platform/drive.ts"
 import { threadsAdvice } from "../kernel/advice.ts"
 import type { Steps } from "../kernel/SimKernel.ts"
 import { Random } from "../random/Random.ts"
-import { type Check, noStalls, type World as WorldView } from "./Check.ts"
-import { collectDigests } from "./digests.ts"
+import { type Check, type Digest, noStalls, type World as WorldView } from "./Check.ts"
 import type { Fault } from "./Fault.ts"
 import type { FaultInjector } from "./FaultInjector.ts"
 import { type AnyOptions, durationMs, faultsOf, isFaultList, livenessPhaseMs } from "./Options.ts"
 import type { Report } from "./Report.ts"
 import { World } from "./World.ts"
-import { findStalls } from "./stalls.ts"
 import { findImpossibleKind } from "./survival.ts"
+import type { Machine } from "./Machine.ts"
+import { fiberName, unnamedFiber } from "../kernel/fiberName.ts"
 
 const checkIntervalMs = 100
 
@@ -229,4 +234,103 @@ const runChecks = (
       world.recordViolation(rule, `it returned ${Verdict.describe(detail)}; ${cure}`)
     }
   }
+}
+
+/** The number of attempts, one second apart, which gives lagging nodes time to catch up. */
+const attemptsMax = 10
+
+type ComputeDigest = NonNullable<AnyOptions["digest"]>
+
+/**
+ * Collects every node's summary of its state (`Program.digest`) at the end of a run, retrying while the
+ * digests differ or a node fails to provide one.
+ */
+function* collectDigests(
+  world: World,
+  computeDigest: ComputeDigest
+): Steps<ReadonlyMap<string, Digest>> {
+  let digests = yield* collectOnce(world, computeDigest)
+  for (let attempts = 1; attempts < attemptsMax && !allSucceedAndAgree(digests); attempts++) {
+    yield* world.advance(1_000)
+    digests = yield* collectOnce(world, computeDigest)
+  }
+  return digests
+}
+
+const allSucceedAndAgree = (digests: ReadonlyMap<string, Digest>): boolean => {
+  const results = [...digests.values()]
+  return results.every(Result.isSuccess) && new Set(results.map(Result.getOrThrow)).size === 1
+}
+
+function* collectOnce(
+  world: World,
+  computeDigest: ComputeDigest
+): Steps<ReadonlyMap<string, Digest>> {
+  const requests = world.nodes.map((node) => ({
+    name: node.name,
+    poll: startDigest(node, computeDigest)
+  }))
+  // Runs the simulation until all nodes have answered, for at most one second.
+  yield* world.advance(1_000, () => requests.every(({ poll }) => poll() !== undefined))
+  return new Map(
+    requests.map(({ name, poll }) => [name, poll() ?? Result.fail("it does not answer")])
+  )
+}
+
+/** Returns a function that polls for the digest. The digest is a failure if the node is down or starting. */
+const startDigest = (node: Machine, computeDigest: ComputeDigest): (() => Digest | undefined) => {
+  const { services } = node
+  const fiber =
+    services === undefined ? undefined : node.fork(Effect.provide(computeDigest, services))
+  if (fiber === undefined) return () => Result.fail("it is not built")
+  return () => {
+    const exit = fiber.pollUnsafe()
+    if (exit === undefined) return undefined
+    return Exit.isSuccess(exit) ? Result.succeed(exit.value) : Result.fail(Cause.pretty(exit.cause))
+  }
+}
+
+/**
+ * Finds stalled nodes and clients (SIM2). A fiber that waits for something outside the simulation never
+ * runs again: the kernel drops a task that arrives from there.
+ *
+ * Describes each node that has not finished starting and each stalled client. Called at the end of a run.
+ */
+const findStalls = (world: World): ReadonlyArray<string> =>
+  [
+    ...world.nodes.map(describeNodeStall),
+    ...world.clients.map((client) =>
+      client.isDone ? undefined : describeClientStall(world, client)
+    )
+  ].filter((problem) => problem !== undefined)
+
+/** A node without a `fiber` is down. A node has `services` once its layer is built. */
+const describeNodeStall = ({ fiber, name, services }: Machine): string | undefined =>
+  fiber === undefined || services !== undefined
+    ? undefined
+    : `${name} is still not built, in ${innermostName(fiber)}`
+
+/**
+ * An unfinished client is stalled if one of its calls is still pending, or if it has no timer that could
+ * resume it. A client that sleeps between calls is not stalled: it may be designed to run forever.
+ */
+const describeClientStall = ({ kernel, recorder }: World, client: Machine): string | undefined => {
+  const { name, fiber, process } = client
+  const isDown = fiber === undefined || process === undefined
+  if (isDown) return undefined
+  const location = `in ${innermostName(fiber)}`
+  const pending = [...recorder.pendingCalls].findLast((call) => call.client === name)
+  if (pending !== undefined) {
+    const sinceMs = Math.round(pending.startedAtMs)
+    return `${name} has been waiting since ${sinceMs} ms for the end of ${pending.description}, ${location}`
+  }
+  if (kernel.hasTimer(process)) return undefined
+  return `${name} waits for something outside of the simulation, ${location}`
+}
+
+/** The name of the innermost named fiber, following the first running child at each level. */
+const innermostName = (fiber: Fiber.Fiber<unknown, unknown>): string => {
+  const [child] = [...childrenOf(fiber)].filter((candidate) => candidate.pollUnsafe() === undefined)
+  const inner = child === undefined ? unnamedFiber : innermostName(child)
+  return inner === unnamedFiber ? fiberName(fiber) : inner
 }

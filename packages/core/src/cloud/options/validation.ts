@@ -9,11 +9,14 @@ import { type AccessKind, isCallers, type Repeat } from "@distri/rpc/request/Acc
 import * as Fingerprint from "@distri/rpc/service/Fingerprint"
 import type * as Service from "@distri/rpc/service/Service"
 import { optionsOf } from "@distri/rpc/service/Service"
-import { reportMaxBytes, NodeId, UpdateInfo } from "@distri/rpc/wire/UpdateInfo"
+import { NodeId, reportMaxBytes, UpdateInfo } from "@distri/rpc/wire/UpdateInfo"
 import * as Address from "@distri/rpc/transport/Address"
-import { engineOfVariable } from "./Deployment.ts"
-import { findInNodeOptions } from "./nodeOptions.ts"
 import { backupCallers, storageIssue } from "@distri/features/backup/options"
+import * as VoterPolicy from "@distri/log/pure/VoterPolicy"
+import * as Options from "@distri/rpc/base/Options"
+import * as Admission from "@distri/rpc/admission/pure/AdmissionState"
+import { engineOfVariable } from "./Deployment.ts"
+import type { CloudNodeOptions } from "./CloudNodeOptions.ts"
 
 /** Service names are kept short, because every request includes one. */
 const serviceNameMaxLength = 128
@@ -199,3 +202,78 @@ export const parseAdvertised = (
         (address) => Address.parts(address).port > 0,
         () => new Address.InvalidAddress({ text, issue: "port 0 cannot be dialled" })
       )
+
+/** The names of a node's options (OP1). `validation.ts` checks the values that are listed as `true`. */
+export const findInNodeOptions = Options.issueFinder<CloudNodeOptions>(
+  "CloudNode.layer",
+  {
+    listen: true,
+    advertise: true,
+    name: true,
+    seeds: true,
+    cluster: true,
+    data: true,
+    restore: true,
+    abandon: Options.text,
+    confirmExpiry: Options.text,
+    engine: true,
+    log: {
+      retainedMaxBytes: Options.positive,
+      segmentBytes: Options.positive,
+      tick: Options.duration,
+      // A negative `promotableEntries` keeps learners from being promoted.
+      membership: {
+        ...Options.each(VoterPolicy.defaultLimits, Options.nonNegative),
+        promotableEntries: Options.number
+      },
+      raft: true
+    },
+    voter: Options.boolean,
+    leaveOnStop: Options.boolean,
+    capacity: true,
+    collections: true,
+    migrateAfter: (value) =>
+      value === false ||
+      Options.duration(value) === true ||
+      `a duration such as "1 hour", or false`,
+    drainTimeout: true,
+    database: true,
+    backup: true,
+    storage: true,
+    databaseLimits: {
+      maxBytes: true,
+      maxDocuments: true,
+      maxResultBytes: true,
+      changesMax: true,
+      maxScanned: true
+    },
+    language: true,
+    limits: Options.each(Admission.defaultLimits, Options.nonNegative)
+  },
+  {
+    synonyms: {
+      ...Options.keySynonyms,
+      address: "listen",
+      port: "listen",
+      nodes: "seeds",
+      peers: "seeds",
+      join: "seeds",
+      cloud: "cluster",
+      clusterName: "cluster",
+      nodeName: "name",
+      dataDir: "data",
+      dataDirectory: "data",
+      dataFolder: "data",
+      dataPath: "data",
+      directory: "data",
+      folder: "data",
+      dbLimits: "databaseLimits",
+      closed: "remove it, because a node with users always denies by default",
+      computeOnly: "write voter: false",
+      migrate: "migrateAfter",
+      shutdownTimeout: "drainTimeout",
+      callers: "give callers to each service, and database and backup to the node",
+      middleware: "give it to a service, or to the group: Services.middleware(Audit)"
+    }
+  }
+)

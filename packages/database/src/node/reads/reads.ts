@@ -2,9 +2,10 @@
 import * as Clock from "effect/Clock"
 import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
-import type * as Option from "effect/Option"
+import * as Option from "effect/Option"
 import type * as Scope from "effect/Scope"
-import { pageDefault } from "@distri/store/command/Limits"
+import * as Context from "effect/Context"
+import { pageDefault, pageMaxBytes } from "@distri/store/command/Limits"
 import type { ReadRefused } from "@distri/store/command/Refusal"
 import * as Count from "@distri/store/query/count"
 import * as Prepared from "@distri/store/query/Prepared"
@@ -12,14 +13,14 @@ import type { Query } from "@distri/store/query/Query"
 import * as Reader from "@distri/store/query/Reader"
 import type { State } from "@distri/store/state/State"
 import * as Work from "@distri/store/Work"
-import type { Run } from "@distri/log/protocol/ExternalDocuments"
+import type { ExternalDocuments, Run } from "@distri/log/protocol/ExternalDocuments"
 import { ReplicatedLog } from "@distri/log/protocol/ReplicatedLog"
 import * as Timeshare from "@distri/rpc/admission/timeshare"
-import type { Request } from "@distri/rpc/request/RequestContext"
+import { CurrentRequest, type Request } from "@distri/rpc/request/RequestContext"
 import { Overloaded } from "@distri/rpc/request/RpcError"
+import { get } from "@distri/store/query/locate"
 import { CursorElsewhere, CursorExpired, type ReadError } from "../../protocol/DatabaseError.ts"
-import type { Found, PageOptions, ReadOptions, Documents } from "../../protocol/Documents.ts"
-import * as Lookups from "./lookups.ts"
+import type { Documents, Found, PageOptions, ReadOptions } from "../../protocol/Documents.ts"
 import * as PacedReads from "./pacedReads.ts"
 import * as ReadConsistency from "../replica/readConsistency.ts"
 import { refuseRead } from "../../protocol/refusals.ts"
@@ -71,7 +72,7 @@ export const make = Effect.fnUntraced(function* (
   const pacer = PacedReads.make(yield* Timeshare.ofNode)
   const run = external?.run ?? pacer.run
   const { countIn, explainIn, pageIn, prepare } = makeScans(run, observe)
-  const runAfter = Lookups.makeRunAfter(replica, run, external)
+  const runAfter = makeRunAfter(replica, run, external)
   const consistency = yield* ReadConsistency.make(replica)
   const { logId, stateFor } = consistency
 
@@ -128,7 +129,7 @@ export const make = Effect.fnUntraced(function* (
     run,
     observe,
     read,
-    ...(external ? Lookups.makeExternal(consistency, runAfter) : Lookups.make(consistency)),
+    ...(external ? makeExternal(consistency, runAfter) : makeLookups(consistency)),
     ...makeCounts(stateFor, { countIn, explainIn }),
     sweep: Effect.map(Clock.currentTimeMillis, cursors.sweep)
   }
@@ -136,7 +137,7 @@ export const make = Effect.fnUntraced(function* (
 
 /** If an engine loads the page ahead, the query that was compiled for that serves the read too. */
 const readAhead = (
-  runAfter: Lookups.RunAfter,
+  runAfter: RunAfter,
   query: Query,
   options: ReadOptions,
   paging: Reader.ReadOptions
@@ -243,3 +244,83 @@ type ReadResult = Reader.PageRead | Count.Counted | Count.Explanation
 
 const isReadResult = <A extends ReadResult>(result: A | ReadRefused): result is A =>
   result._tag === "Page" || result._tag === "Counted" || result._tag === "Explanation"
+
+// Serves reads by id. `reads.ts` describes them.
+
+const makeLookups = ({ stateFor, stateNow }: ReadConsistency.ReadConsistency) => {
+  // Hot path: a read that need not wait does the lookup synchronously.
+  const getNow = (collection: string, id: string, options: ReadOptions, request: Request) => {
+    const state = stateNow(options, request)
+    return state && lookUp(state, collection, id)
+  }
+  return {
+    getNow,
+    get: (collection: string, id: string, options: ReadOptions = {}) =>
+      Effect.withFiber(
+        ({ context }) =>
+          getNow(collection, id, options, Context.get(context, CurrentRequest)) ??
+          Effect.flatMap(stateFor(options), (state) => lookUp(state, collection, id))
+      ),
+    getAll: (collection: string, ids: ReadonlyArray<string>, options: ReadOptions = {}) =>
+      Effect.flatMap(stateFor(options), (state) => lookUpAll(state, collection, ids))
+  }
+}
+
+export type RunAfter = (options: ReadOptions, likely: (state: State) => unknown) => Run
+
+/** Lets an engine load what a read will probably need while the read waits for its barrier. */
+const makeRunAfter =
+  (replica: Replica, run: Run, external: ExternalDocuments | undefined): RunAfter =>
+  ({ consistency = "linearizable" }, likely) =>
+    external === undefined || consistency !== "linearizable"
+      ? run
+      : external.prefetch(() => likely(replica.current()))
+
+const makeExternal = ({ stateFor }: ReadConsistency.ReadConsistency, runAfter: RunAfter) => {
+  const lookUpWith = <A>(
+    options: ReadOptions,
+    begin: (state: State) => Effect.Effect<A, ReadError>
+  ) =>
+    Effect.suspend(() => {
+      const run = runAfter(options, begin)
+      return Effect.flatMap(stateFor(options), (state) => Effect.flatten(run(() => begin(state))))
+    })
+  return {
+    getNow: () => undefined,
+    get: (collection: string, id: string, options: ReadOptions = {}) =>
+      lookUpWith(options, (state) => lookUp(state, collection, id)),
+    getAll: (collection: string, ids: ReadonlyArray<string>, options: ReadOptions = {}) =>
+      lookUpWith(options, (state) => lookUpAll(state, collection, ids))
+  }
+}
+
+const lookUp = (
+  state: State,
+  collection: string,
+  id: string
+): Effect.Effect<Option.Option<Found>, ReadError> => {
+  const result = get(state, collection, id)
+  if (result._tag !== "Got") return refuseRead(result)
+  if (result.stored === undefined) return Effect.succeedNone
+  const { document, rev } = result.stored
+  return Effect.succeed(Option.some({ document, rev }))
+}
+
+/** Looks up `ids` in order until the reply is full. `null` marks a missing document. */
+const lookUpAll = (
+  state: State,
+  collection: string,
+  ids: ReadonlyArray<string>
+): Effect.Effect<ReadonlyArray<Found | null>, ReadError> => {
+  const all: Array<Found | null> = []
+  let bytes = 0
+  for (const id of ids) {
+    const result = get(state, collection, id)
+    if (result._tag !== "Got") return refuseRead(result)
+    const { stored } = result
+    bytes += stored?.bytes ?? 0
+    if (bytes > pageMaxBytes && all.length > 0) break
+    all.push(stored === undefined ? null : { document: stored.document, rev: stored.rev })
+  }
+  return Effect.succeed(all)
+}

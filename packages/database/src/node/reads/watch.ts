@@ -25,6 +25,7 @@ import * as WatchPosition from "@distri/store/watch/WatchPosition"
 import type { ExternalDocuments } from "@distri/log/protocol/ExternalDocuments"
 import { Unavailable } from "@distri/log/protocol/ReplicatedLog"
 import { CurrentRequest, timeLeft } from "@distri/rpc/request/RequestContext"
+import { ChangeRing } from "@distri/store/watch/ChangeRing"
 import {
   CollectionDropped,
   ResumeExpired,
@@ -32,7 +33,7 @@ import {
   SlowConsumer,
   type WatchError
 } from "../../protocol/DatabaseError.ts"
-import { ResumeToken, type Documents, type WatchSpec } from "../../protocol/Documents.ts"
+import { type Documents, ResumeToken, type WatchSpec } from "../../protocol/Documents.ts"
 import {
   type OpenChanges,
   waitMaxMs,
@@ -44,7 +45,6 @@ import type { Changes, Subscription } from "../replica/changes.ts"
 import * as Freshness from "../replica/freshness.ts"
 import type { ReadConsistency, SessionPosition } from "../replica/readConsistency.ts"
 import type { AppliedState } from "../replica/appliedState.ts"
-import { readHistory } from "./watchHistory.ts"
 import { graceMsOf, makeToEvents, progressMs, startWatch } from "../../caller/watchStart.ts"
 
 export interface Options {
@@ -332,4 +332,36 @@ const toEvent = (watch: Watch, { change, kind, next }: WatchFilter.WatchEvent): 
   ...(change.before !== undefined && { before: change.before.document }),
   ...(change.after !== undefined && { after: change.after.document }),
   token: tokenOf(watch, next)
+})
+
+const changesMin = 100
+
+/**
+ * Serves a watch that is behind this node's buffer from the changes that an engine keeps.
+ *
+ * Like `WatchFilter.read`. The result is never `done`, because the buffer may have more.
+ */
+const readHistory = Effect.fnUntraced(function* (
+  { history, run }: ExternalDocuments,
+  state: State,
+  watcher: Parameters<typeof WatchFilter.readInSteps>[2],
+  from: WatchPosition.WatchPosition,
+  limits: WatchFilter.ReadLimits
+) {
+  const max = Math.max(limits.seenMax, changesMin) + 1
+  const older = yield* history(watcher.collection, from, state.index, max)
+  if (older._tag === "Pruned") return yield* new ResumeExpired({ oldest: older.oldest })
+  const { changes, isCut, through } = older
+  const ring = new ChangeRing({ bytesMax: Infinity, changesMax: Infinity })
+  ring.reset((from.index - 1) as LogIndex)
+  ring.push(through, changes)
+  // The token of an event names the next change, so the last of a cut list only serves for that.
+  const changesMax = isCut ? changes.length - 1 : Infinity
+  const read = yield* run(() =>
+    WatchFilter.readInSteps(ring, { ...state, index: through }, watcher, from, {
+      ...limits,
+      changesMax
+    })
+  )
+  return read._tag === "Seen" ? { ...read, done: false } : read
 })
