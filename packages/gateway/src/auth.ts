@@ -12,7 +12,7 @@ import { isSuccessExit } from "@distri/rpc/codec/values/Parts"
 import * as Parts from "@distri/rpc/codec/values/Parts"
 import * as Party from "@distri/rpc/request/Party"
 import * as Service from "@distri/rpc/service/Service"
-import * as SlotKey from "@distri/rpc/request/SlotKey"
+import * as ChannelKey from "@distri/rpc/request/ChannelKey"
 import * as Verdict from "@distri/rpc/base/Verdict"
 import type { Credentials, GatewayOptions, Permission, User } from "./GatewayOptions.ts"
 import { invalidToken, Problem } from "./http/problem.ts"
@@ -209,12 +209,12 @@ const denialOf = ({ authorize }: GatewayOptions, user: User, permission: Permiss
 
 /**
  * The idempotency key that the cloud sees. All users share the gateway's identity there, so an unscoped key
- * would let one user read or block the write of another (GW5). The key of a page's slot stays that of a slot.
+ * would let one user read or block the write of another (GW5). The key of a page's channel stays that of a channel.
  */
 export const scopedKey = ({ id }: User, key: string): string => {
-  const inSlot = SlotKey.parse(key)
-  const scoped = hash("sha256", JSON.stringify([id, inSlot?.slot ?? key]), "base64url")
-  return inSlot === undefined ? scoped : SlotKey.format({ ...inSlot, slot: scoped })
+  const inChannel = ChannelKey.parse(key)
+  const scoped = hash("sha256", JSON.stringify([id, inChannel?.channel ?? key]), "base64url")
+  return inChannel === undefined ? scoped : ChannelKey.format({ ...inChannel, channel: scoped })
 }
 
 const guestKeyMinLength = 20
@@ -225,7 +225,7 @@ const guestKeyMinLength = 20
  */
 export const keyIssue = (service: Service.Any, user: User, key: string | undefined) => {
   if (!key || (user !== guest && user !== anonymous)) return undefined
-  if ((SlotKey.parse(key)?.slot ?? key).length >= guestKeyMinLength) return undefined
+  if ((ChannelKey.parse(key)?.channel ?? key).length >= guestKeyMinLength) return undefined
   const { output, success } = Parts.of(service)
   const hasResult = output !== undefined || success.ast._tag !== "Void"
   return hasResult && Service.optionsOf(service).repeat === "keyed"

@@ -10,7 +10,7 @@ import * as Option from "effect/Option"
 import { onTestFinished, vi } from "vitest"
 import { rawOf } from "../../database/src/node/RawDatabase.ts"
 import { keyOfRead } from "../../functions/src/mutations/hotKeys.ts"
-import * as SlotKey from "../../rpc/src/request/SlotKey.ts"
+import * as ChannelKey from "../../rpc/src/request/ChannelKey.ts"
 import { bodyOf, Denied, items, many } from "../../core/test/functions/mutations.ts"
 import { withSharedServer } from "../../harness/postgres/sharedServer.ts"
 import * as Engine from "../src/engine.ts"
@@ -181,7 +181,7 @@ test(
     const now = vi.spyOn(performance, "now").mockReturnValue(performance.now())
     onTestFinished(() => now.mockRestore())
     const calls = ["a", "b", "c"].map((slot) =>
-      shop.mutate(next, { idempotencyKey: SlotKey.format({ slot, seq: 1 }) })
+      shop.mutate(next, { idempotencyKey: ChannelKey.format({ channel: slot, seq: 1 }) })
     )
     assert.deepEqual(yield* Effect.all([...calls, ...calls]), [1, 2, 3, 1, 2, 3])
     assert.equal(shop.counts.lost, 1)

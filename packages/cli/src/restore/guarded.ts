@@ -55,14 +55,14 @@ export const findWrites = Effect.fnUntraced(function* (
   const [seen, fruitful] = [new Set<string>(), new Map<string, [Guess, Array<string>]>()]
   yield* Stream.runForEach(Stream.flattenIterable(batches), (each) =>
     Effect.gen(function* () {
-      const slots = slotsOf(type, each)
-      const traits = slots.map(({ path, values }) => {
+      const guessables = guessablesOf(type, each)
+      const traits = guessables.map(({ path, values }) => {
         const at = values.findIndex((it) => equals(it, valueAt(each.now, path)))
         return `${!each.before} ${path} ${at}`
       })
       if (traits.every((it) => seen.has(it))) return
       for (const it of traits) seen.add(it)
-      for (const [guess, fields] of yield* tryAll(name, targets, each, guessesOf(slots)))
+      for (const [guess, fields] of yield* tryAll(name, targets, each, guessesOf(guessables)))
         fruitful.set(JSON.stringify([guess, fields]), [guess, fields])
     })
   )
@@ -134,7 +134,7 @@ const changeOf = ({ before, now }: Staying, { blanks, from, to }: Guess): Array<
 const oppositeOf = ({ after, before = {}, id }: Replayed) => ({ id, before: after, after: before })
 
 /** A field that has changed since the backup, with the values that it may have had. */
-interface Slot {
+interface Guessable {
   readonly path: Path
   readonly values: ReadonlyArray<Value | undefined>
   /** Whether those are all the values of a status or a flag. */
@@ -157,7 +157,7 @@ const valuesOf = ({ kind, literal }: Form) =>
 /** A longer list, as of countries, is no status. */
 const statesMax = 12
 
-const slotsOf = (type: StoredType, staying: Staying, prefix: Path = []): Array<Slot> =>
+const guessablesOf = (type: StoredType, staying: Staying, prefix: Path = []): Array<Guessable> =>
   type
     .flatMap(({ fields = [] }) => fields)
     .flatMap(({ isOptional, name, type: inner }) => {
@@ -170,21 +170,21 @@ const slotsOf = (type: StoredType, staying: Staying, prefix: Path = []): Array<S
       const values = [...(isOptional ? [undefined] : []), ...inner.flatMap(valuesOf)]
       const isState = inner.some((it) => it.kind === "boolean" || it.literal !== undefined)
       const own = { path, values: values.slice(0, statesMax), isState }
-      return isObject(now) ? [own, ...slotsOf(inner, staying, path)] : own
+      return isObject(now) ? [own, ...guessablesOf(inner, staying, path)] : own
     })
 
 /** The plainest come first. */
-const guessesOf = (slots: ReadonlyArray<Slot>): Array<Guess> => {
-  const changesOf = ({ path, values }: Slot) => values.map((value) => ({ path, value }))
-  const updates = slots.flatMap((slot): Array<Omit<Guess, "blanks">> => {
-    const all = slot.path[0] === "_id" ? [] : changesOf(slot)
-    const states = slot.isState ? all : []
+const guessesOf = (guessables: ReadonlyArray<Guessable>): Array<Guess> => {
+  const changesOf = ({ path, values }: Guessable) => values.map((value) => ({ path, value }))
+  const updates = guessables.flatMap((guessable): Array<Omit<Guess, "blanks">> => {
+    const all = guessable.path[0] === "_id" ? [] : changesOf(guessable)
+    const states = guessable.isState ? all : []
     return [
       ...all.map((from) => ({ from })),
       ...states.flatMap((to) => all.map((from) => (from === to ? { to } : { from, to })))
     ]
   })
-  const singles = slots.flatMap(changesOf)
+  const singles = guessables.flatMap(changesOf)
   const absent = singles.filter(({ value }) => value === undefined || value === null)
   return [[], ...singles.map(Arr.of), absent].flatMap((blanks) =>
     [{}, ...updates].map((update) => ({ blanks, ...update }))

@@ -7,7 +7,7 @@ import * as Effect from "effect/Effect"
 import type { Commit, Write } from "./groupCommit.ts"
 
 /** Outside a transaction, this is one that is already closed. */
-export const CurrentTransaction = Context.Reference<{
+export const WriteBuffer = Context.Reference<{
   readonly operations: Array<SingleOperation>
   isOpen: boolean
   /** Whether its activity has begun a durable sleep. */
@@ -15,7 +15,7 @@ export const CurrentTransaction = Context.Reference<{
 }>("@distri/cluster/Transaction", { defaultValue: () => ({ operations: [], isOpen: false }) })
 
 /** The buffered writes. Undefined outside a transaction, and in a forked fiber that has outlived it. */
-export const bufferedWrites = Effect.map(CurrentTransaction, ({ isOpen, operations }) =>
+export const bufferedWrites = Effect.map(WriteBuffer, ({ isOpen, operations }) =>
   isOpen ? operations : undefined
 )
 
@@ -48,7 +48,7 @@ export const run = <A, E, R>(documents: Documents, effect: Effect.Effect<A, E, R
   Effect.suspend(() => {
     const transaction = { operations: [], isOpen: true }
     return effect.pipe(
-      Effect.provideService(CurrentTransaction, transaction),
+      Effect.provideService(WriteBuffer, transaction),
       Effect.ensuring(Effect.sync(() => (transaction.isOpen = false))),
       // This `write` runs outside `transaction`, so it commits, or adds to an enclosing transaction.
       Effect.tap(() => Effect.orDie(write(documents, transaction.operations)))

@@ -178,7 +178,7 @@ const perform = Effect.fnUntraced(function* (
   const own = WorkflowInstance.initial(instance.workflow, instance.executionId)
   own.interrupted = instance.interrupted
   const context = WorkflowInstance.context(own).pipe(
-    Context.add(Transaction.CurrentTransaction, buffer),
+    Context.add(Transaction.WriteBuffer, buffer),
     Context.add(CurrentStep, start),
     Context.add(IsInActivity, true),
     Context.add(MaxOpsBeforeYield, replay.opsBeforeYield),

@@ -2,31 +2,26 @@
  * Decides which runs this node executes. It follows the changes that the replica applies, and polls nothing.
  *
  * The node that starts a run puts its claim into the first write. A run that is due and has no owner is found by
- * the owner of its shard (`sweeps.ts`), and claimed (`claims.ts`). Either claim begins a replay.
+ * the owner of its shard (`sweeps.ts`), and claimed (`claims.ts`). Either claim begins a replay (`replays.ts`).
  */
+import { Database } from "@distri/database/node/Database"
+import type { Change } from "@distri/store/watch/Change"
 import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as FiberSet from "effect/FiberSet"
 import * as Queue from "effect/Queue"
-import * as Fiber from "effect/Fiber"
-import * as Latch from "effect/Latch"
-import * as Deferred from "effect/Deferred"
-import { Database } from "@distri/database/node/Database"
-import type { Change } from "@distri/store/watch/Change"
 import { Leases } from "../storage/collections.ts"
 import * as GroupCommit from "../storage/groupCommit.ts"
 import { leaseOf } from "./pure/Claim.ts"
 import type { Ownership } from "../leases/runnerStorage.ts"
 import type { Trials } from "../leases/trials.ts"
 import * as Claims from "./claims.ts"
-import { type Definition, describe, Replay } from "./replay.ts"
+import type { Definition } from "./replay.ts"
+import * as Replays from "./replays.ts"
 import { expand } from "./shrunk.ts"
 import * as Store from "./store.ts"
 import * as Sweeps from "./sweeps.ts"
-import type { Commit } from "../storage/groupCommit.ts"
-import type { Owner } from "./owner.ts"
-import { play } from "./play.ts"
-import type { Run } from "./store.ts"
+import * as Watchers from "./watchers.ts"
 
 export interface Options {
   readonly ownership: Ownership
@@ -47,14 +42,14 @@ export const make = Effect.fnUntraced(function* (store: Store.Store, options: Op
   const commit = yield* GroupCommit.make
   const later = yield* makeLater
   const definitions = yield* Claims.makeDefinitions
-  const watchers = yield* makeWatchers(store, later)
+  const watchers = yield* Watchers.make(store, later)
   const awaitRest = (id: string) =>
     Effect.asVoid(watchers.awaitRun(id, ({ state }) => state !== "running"))
   const claims = yield* Claims.make({ ...options, awaitRest, commit, definitions })
   const [{ waiting }, logTimeMs] = [definitions, () => host.current().time]
   const owner = { store, version, logTimeMs, nextClaim: claims.next, waiting, awaitRest }
   const onEnd = (isOrphaned: boolean) => (isOrphaned ? sweeps.sweepSoon() : sweeps.onRoom())
-  const replays: Replays = yield* makeReplays({ ...options, commit, later, onEnd, owner })
+  const replays: Replays.Replays = yield* Replays.make({ ...options, commit, later, onEnd, owner })
   const { active } = replays
   const sweeps = yield* Sweeps.make({ store, ownership, active, ...definitions, ...claims })
   const parts = { commit, definitions, later, ownership, replays, sweeps, watchers }
@@ -96,9 +91,9 @@ interface Parts {
   readonly definitions: Claims.Definitions
   readonly later: Effect.Success<typeof makeLater>
   readonly ownership: Ownership
-  readonly replays: Replays
+  readonly replays: Replays.Replays
   readonly sweeps: Effect.Success<ReturnType<typeof Sweeps.make>>
-  readonly watchers: Watchers
+  readonly watchers: Watchers.Watchers
 }
 
 /** Hands each change to the part that it concerns. */
@@ -147,154 +142,4 @@ const follow = Effect.fnUntraced(function* (parts: Parts) {
     }
   })
   ownership.onShards(sweeps.sweepNow)
-})
-
-interface ReplaysOptions {
-  readonly owner: Owner
-  readonly commit: Commit
-  readonly ownership: Ownership
-  readonly leaseMs: number
-  /** Puts off what reads or runs user code, because changes arrive before their state is published. */
-  readonly later: (task: () => void) => void
-  /** `isOrphaned`: it has ended without giving up its claim. */
-  readonly onEnd: (isOrphaned: boolean) => void
-}
-
-export type Replays = Effect.Success<ReturnType<typeof makeReplays>>
-
-/**
- * The replays that this node executes. One begins in one way only: this node applies a new claim of its own lease.
- * It is cut when the run has another claim, or the lease was not renewed in time.
- */
-const makeReplays = Effect.fnUntraced(function* (options: ReplaysOptions) {
-  const { commit, later, leaseMs, onEnd, owner, ownership } = options
-  /** Those that hold their claim, by their run. */
-  const active = new Map<string, Replay>()
-  const fibers = new Map<Replay, Fiber.Fiber<void>>()
-  const hasActive = Latch.makeUnsafe()
-
-  // A node that is cut off ends its activities when another may start them.
-  yield* Effect.map(Effect.delay(hasActive.await, leaseMs / 10), () => {
-    if (active.size === 0) hasActive.closeUnsafe()
-    const lease = ownership.isLeaseLive() ? ownership.lease()!.id : undefined
-    for (const replay of active.values()) if (leaseOf(replay.claim) !== lease) replay.cut()
-  }).pipe(Effect.forever, Effect.forkScoped)
-
-  ownership.onHold(() => active.forEach((replay) => replay.cut()))
-
-  const start = (replay: Replay, isNew: boolean) => {
-    hasActive.openUnsafe()
-    const played = Effect.catchCause(play(owner, replay, isNew), (cause) =>
-      Effect.logError(`${describe(replay.run)} has stopped, and is replayed`, cause)
-    )
-    const fiber = replay.definition.fork(played)
-    fibers.set(replay, fiber)
-    fiber.addObserver(() => {
-      fibers.delete(replay)
-      if (active.get(replay.run._id) === replay) active.delete(replay.run._id)
-      onEnd(replay.run.claim === replay.claim)
-    })
-  }
-
-  return {
-    active: active as ReadonlyMap<string, Replay>,
-    begin: (run: Store.Run, definition: Definition, isNew: boolean): void => {
-      const replay = new Replay(run, definition, commit, ownership.lease()!.check)
-      active.set(run._id, replay)
-      later(() => start(replay, isNew))
-    },
-    ...makeListeners(active, later),
-    /** Lets the running activities of a workflow end within `timeout`, and gives its runs back. */
-    stop: Effect.fnUntraced(function* (workflow: string, timeout: Duration.Input) {
-      const own = [...active.values()].filter(({ run }) => run.workflow === workflow)
-      for (const replay of own) replay.halt()
-      // Those that have not started do so now, and release their run.
-      yield* Effect.callback<void>((resume) => later(() => resume(Effect.void)))
-      const all = own.flatMap((replay) => fibers.get(replay) ?? [])
-      const ended = Effect.interruptible(Fiber.awaitAll(all))
-      yield* Effect.timeoutOption(ended, timeout)
-      for (const replay of own) replay.cut()
-      yield* Effect.timeoutOption(ended, "2 seconds")
-    })
-  }
-})
-
-const makeListeners = (active: Map<string, Replay>, later: Options["later"]) => ({
-  /** `run` is undefined if it was deleted. */
-  onRun: (id: string, run: Store.Run | undefined): void => {
-    const replay = active.get(id)
-    if (replay === undefined) return
-    const { cancel } = replay.run
-    replay.run = run ?? { ...replay.run, claim: null }
-    if (replay.run.claim !== replay.claim) {
-      active.delete(id)
-      later(() => replay.cut())
-    } else if (replay.run.cancel === "now" && cancel !== "now") later(() => replay.abort())
-  },
-  /** `id` is that of a signal, or of a child that has ended. */
-  onArrival: (run: string, id: string): void => {
-    const replay = active.get(run)
-    if (replay?.missed.has(id) !== true) return
-    replay.isWoken = true
-    const name = replay.missed.get(id)
-    later(() => replay.wake(id, name))
-  },
-  /** Changes were skipped. */
-  onReset: (): void => {
-    for (const replay of active.values()) later(() => replay.cut())
-  }
-})
-
-export type Watchers = Effect.Success<ReturnType<typeof makeWatchers>>
-
-/** The fibers of this node that wait for a run: callers, parents and trials. */
-const makeWatchers = Effect.fnUntraced(function* (
-  store: Store.Store,
-  later: (task: () => void) => void
-) {
-  /** Each gets the run as it is then, or undefined if it has to be read. */
-  const waiting = new Map<string, Set<Deferred.Deferred<Run | undefined>>>()
-  let isClosed = false
-  yield* Effect.addFinalizer(() => {
-    isClosed = true
-    const all = [...waiting.values()].flatMap((each) => [...each])
-    return Effect.forEach(all, Deferred.interrupt, { discard: true })
-  })
-
-  const notify = (id: string, run: Run | undefined): void => {
-    const all = waiting.get(id)
-    if (all === undefined) return
-    waiting.delete(id)
-    later(() => all.forEach((next) => Deferred.doneUnsafe(next, Effect.succeed(run))))
-  }
-
-  /**
-   * Waits until the run satisfies `until`, which no running one does. Undefined if it is deleted. Interrupted if
-   * the engine stops.
-   */
-  const awaitRun = (id: string, until: (run: Run) => boolean): Effect.Effect<Run | undefined> =>
-    Effect.suspend(() => {
-      if (isClosed) return Effect.interrupt
-      // Before the read, so that no change falls in between.
-      const next = Deferred.makeUnsafe<Run | undefined>()
-      const all = waiting.get(id) ?? new Set()
-      waiting.set(id, all.add(next))
-      const leave = Effect.sync(() => {
-        if (all.delete(next) && all.size === 0 && waiting.get(id) === all) waiting.delete(id)
-      })
-      const step = Effect.flatMap(store.getRun(id), (found) =>
-        found === undefined || until(found.document)
-          ? Effect.succeed({ isOver: true, run: found?.document })
-          : Effect.map(Deferred.await(next), (run) => ({ isOver: !!run && until(run), run }))
-      )
-      return Effect.flatMap(Effect.ensuring(step, leave), ({ isOver, run }) =>
-        isOver ? Effect.succeed(run) : awaitRun(id, until)
-      )
-    })
-
-  return {
-    awaitRun,
-    notify,
-    notifyAll: (): void => waiting.forEach((_, id) => notify(id, undefined))
-  }
 })

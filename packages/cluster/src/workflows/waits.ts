@@ -33,7 +33,7 @@ interface Options {
 /** Builds the engine's `deferredResult` and `scheduleClock`. */
 export const make = ({ store, version }: Options) => {
   const sleep = Effect.fnUntraced(function* (replay: Replay, { deferred, duration }: DurableClock) {
-    const transaction = yield* Transaction.CurrentTransaction
+    const transaction = yield* Transaction.WriteBuffer
     if (transaction.isOpen) transaction.hasSlept = true
     const { name } = deferred
     const _id = sleepIdOf(replay, name)

@@ -11,7 +11,7 @@ import * as Layer from "effect/Layer"
 import * as Stream from "effect/Stream"
 import { outside } from "@distri/database/caller/gated"
 import * as Collection from "@distri/database/collection/Collection"
-import { homeOf, withHome } from "@distri/database/collection/uses"
+import { useChecksOf, withUseChecks } from "@distri/database/collection/uses"
 import { ConnectionPool } from "@distri/rpc/nodes/ConnectionPool"
 import { NodeTable } from "@distri/rpc/nodes/NodeTable"
 import { Placement, PreferredNode } from "@distri/rpc/nodes/Placement"
@@ -129,13 +129,13 @@ export const deferred = (client: Effect.Effect<FullClient>): FullClient => {
     watch: stream(({ documents }) => documents.watch),
     live: stream(({ documents }) => documents.live)
   }
-  const documents = withHome(methods, {
+  const documents = withUseChecks(methods, {
     onUse: (...args) =>
       Effect.flatMap(
         client,
-        (ready) => homeOf(ready.documents)?.onUse(...args) ?? Effect.undefined
+        (ready) => useChecksOf(ready.documents)?.onUse(...args) ?? Effect.undefined
       ),
-    scan: effect(({ documents }) => homeOf(documents)!.scan)
+    scan: effect(({ documents }) => useChecksOf(documents)!.scan)
   })
   return {
     call: effect(({ call }) => call),

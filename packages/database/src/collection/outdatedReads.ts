@@ -27,7 +27,7 @@ import {
 } from "./upgrades/differences.ts"
 import type { Any } from "./schema/Step.ts"
 import { missing, suppliedBy } from "./upgrades/supplied.ts"
-import { type Home, homeOf } from "./uses.ts"
+import { type UseChecks, useChecksOf } from "./uses.ts"
 
 type Find<E> = (filter: Fields, limit: number) => Effect.Effect<ReadonlyArray<Found>, E>
 
@@ -113,7 +113,7 @@ export const findIssue = Effect.fnUntraced(function* <E>(
   definition: Any,
   request: object,
   find: Find<E>,
-  home: Home | undefined
+  useChecks: UseChecks | undefined
 ) {
   const [supplied, tested] = [suppliedBy(definition), testedBy(request)]
   if (supplied === undefined || misread(tested, supplied.differences).length === 0) return undefined
@@ -152,8 +152,8 @@ export const findIssue = Effect.fnUntraced(function* <E>(
   }
   const field =
     fieldIn(tested, seen) ??
-    (home
-      ? yield* home.scan(definition, tested)
+    (useChecks
+      ? yield* useChecks.scan(definition, tested)
       : fieldIn(tested, yield* scanAll(definition, tested, find)))
   return field && issueOf(field)
 })
@@ -170,7 +170,7 @@ export const refusingOutdated = <E>(documents: Documents<E>, definition: Any): D
         (it) => it.found
       )
     // The request itself meets an error of that read, and reports it in its own terms.
-    const finding = findIssue(definition, request, find, homeOf(documents))
+    const finding = findIssue(definition, request, find, useChecksOf(documents))
     return Effect.flatMap(
       Effect.orElseSucceed(finding, () => undefined),
       (issue) => (issue === undefined ? Effect.void : new Refusal({ path: "", issue }))

@@ -24,27 +24,34 @@ export interface Use {
  */
 export type OnUse = (use: Use) => Effect.Effect<string | undefined, unknown> | undefined
 
-export interface Home {
+export interface UseChecks {
   readonly onUse: OnUse
   readonly scan: Scan
 }
 
 /** A symbol, so that it survives a spread of `Documents`, and is no member of that interface. */
-const homeKey = Symbol("home")
+const checksKey = Symbol("useChecks")
 
-export const withHome = <D extends Documents<unknown>>(documents: D, home: Home): D => ({
+export const withUseChecks = <D extends Documents<unknown>>(
+  documents: D,
+  useChecks: UseChecks
+): D => ({
   ...documents,
   execute: (operation, options) =>
-    checking(home, usesIn(operation), documents.execute(operation, options)),
-  [homeKey]: home
+    checking(useChecks, usesIn(operation), documents.execute(operation, options)),
+  [checksKey]: useChecks
 })
 
-export const homeOf = (documents: object) => (documents as { [homeKey]?: Home })[homeKey]
+export const useChecksOf = (documents: object) =>
+  (documents as { [checksKey]?: UseChecks })[checksKey]
 
 /** Inside a transaction. */
-export const CurrentHome = Context.Reference<Home | undefined>("@distri/core/database/Home", {
-  defaultValue: () => undefined
-})
+export const CurrentUseChecks = Context.Reference<UseChecks | undefined>(
+  "@distri/core/database/UseChecks",
+  {
+    defaultValue: () => undefined
+  }
+)
 
 /** What a client sends as `reliedHeader`. */
 export const CurrentRelied = /* @__PURE__ */ Context.Reference<string | undefined>(
@@ -72,14 +79,14 @@ export const relying = <A, E>(uses: ReadonlyArray<Use>, work: Effect.Effect<A, E
 
 /** Runs `work`, unless the database lacks what one of `uses` relies on. */
 export const checking = <A, E>(
-  home: Home | undefined,
+  useChecks: UseChecks | undefined,
   uses: ReadonlyArray<Use>,
   work: Effect.Effect<A, E>,
   Refusal = InvalidCommand
 ): Effect.Effect<A, E> => {
-  if (home === undefined || uses.length === 0) return work
+  if (useChecks === undefined || uses.length === 0) return work
   const check = (rest: Effect.Effect<A, unknown>, use: Use) => {
-    const finding = home.onUse(use)
+    const finding = useChecks.onUse(use)
     if (finding === undefined) return rest
     return Effect.flatMap(finding, (issue) => (issue ? new Refusal({ path: "", issue }) : rest))
   }
@@ -111,8 +118,8 @@ const reads = ["get", "read", "count", "aggregate", "distinct", "watch", "live"]
 
 /** `documents`, whose reads and writes count as uses of `definition`. */
 export const using = <E>(documents: Documents<E>, definition: Declared): Documents<E> => {
-  const home = homeOf(documents)
-  if (home === undefined || declaredBy(definition) === undefined) return documents
+  const useChecks = useChecksOf(documents)
+  if (useChecks === undefined || declaredBy(definition) === undefined) return documents
   const wrapped: Record<string, unknown> = { ...documents }
   for (const name of ["execute", ...reads]) {
     const method = wrapped[name] as ((...args: Array<any>) => never) | undefined
@@ -123,8 +130,8 @@ export const using = <E>(documents: Documents<E>, definition: Declared): Documen
       const [uses, result] = [[{ definition, isStream, mayAdd }], method(...args)]
       const Refusal = isWrite ? InvalidCommand : (InvalidQuery as never)
       return isStream
-        ? Stream.unwrap(checking(home, uses, Effect.succeed(result), Refusal))
-        : checking(home, uses, result, Refusal)
+        ? Stream.unwrap(checking(useChecks, uses, Effect.succeed(result), Refusal))
+        : checking(useChecks, uses, result, Refusal)
     }
   }
   return wrapped as never
@@ -142,6 +149,6 @@ export const usingInBatches = <O extends object>(operations: O, definition: Decl
 }
 
 export const usingInTransactions =
-  <E>(transaction: RunTransaction<E>, home: Home): RunTransaction<E> =>
+  <E>(transaction: RunTransaction<E>, useChecks: UseChecks): RunTransaction<E> =>
   (body, options) =>
-    Effect.provideService(transaction(body, options), CurrentHome, home)
+    Effect.provideService(transaction(body, options), CurrentUseChecks, useChecks)

@@ -43,7 +43,7 @@ import * as Changes from "./replica/changes.ts"
 import { copying } from "./copies.ts"
 import { checkedDocuments } from "../collection/checkedDocuments.ts"
 import { makeScan } from "../collection/outdatedReads.ts"
-import { usingInTransactions, withHome } from "../collection/uses.ts"
+import { usingInTransactions, withUseChecks } from "../collection/uses.ts"
 import { buildStatuses, collectionInfos, describeCollection } from "./replica/descriptions.ts"
 import * as Expiry from "./upkeep/expiry.ts"
 import { followRevisions } from "./reads/followRevisions.ts"
@@ -66,7 +66,7 @@ import { limitCache } from "./replica/vectorCache.ts"
 import { tracedDocuments } from "../caller/tracedDocuments.ts"
 import * as Reservations from "./direct/reservations.ts"
 import * as TransactionHosts from "./direct/host.ts"
-import type { TransactionHost } from "../protocol/transactionRequests.ts"
+import type { PreviewHost } from "../protocol/transactionRequests.ts"
 import * as Transactions from "../caller/direct/transactions.ts"
 import * as Watch from "./reads/watch.ts"
 import * as Writes from "./writes.ts"
@@ -133,9 +133,9 @@ export class Database extends Context.Service<
     readonly host?: FunctionHost
 
     /** For a client's transaction: does a dry run of its writes so far on a snapshot, and then a read. */
-    readonly preview: TransactionHost["preview"]
+    readonly preview: PreviewHost["preview"]
     /** For a client's transaction that had a conflict: acquires an advisory lock on its documents. */
-    readonly reserve: TransactionHost["reserve"]
+    readonly reserve: PreviewHost["reserve"]
 
     /**
      * Like `documents.execute`, for a remote caller that can retry on another node with the same key. If
@@ -341,7 +341,7 @@ const make = Effect.fnUntraced(function* (options: Options) {
   const { limits, missingIndexes, reads, replica, transactionHost, watches, writes } = parts
   // The leader queues the reservations (advisory locks) of all nodes and clients. If this node leads or
   // reaches no leader, `reserveOnLeader` returns false, and `reserve` uses this node's own queue.
-  const reserve: TransactionHost["reserve"] = (reservation) =>
+  const reserve: PreviewHost["reserve"] = (reservation) =>
     Effect.flatMap(reserveOnLeader(reservation), (isReserved) =>
       isReserved ? Effect.void : transactionHost.reserve(reservation)
     )
@@ -360,7 +360,7 @@ const make = Effect.fnUntraced(function* (options: Options) {
   const home = { onUse: missingIndexes.onDirectUse, scan: makeScan<never>(reads.read, openChanges) }
 
   return Database.of({
-    documents: withHome(
+    documents: withUseChecks(
       checkedDocuments<never>(
         guardReads<never>({
           execute,

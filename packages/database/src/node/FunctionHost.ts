@@ -21,7 +21,7 @@ import type { Slot } from "./replica/speculation.ts"
 import type { Throttle } from "./bounds/throttle.ts"
 import type { Triggers } from "./triggers/triggers.ts"
 import type { Warn } from "./replica/warnings.ts"
-import type { Reservation, TransactionHost } from "../protocol/transactionRequests.ts"
+import type { Reservation, PreviewHost } from "../protocol/transactionRequests.ts"
 import type { ReplicaReader } from "./replica/replica.ts"
 import type { RunCommit } from "./writes/groupedCommits.ts"
 
@@ -69,7 +69,7 @@ export interface FunctionHost extends ReplicaReader {
   readonly enableLanguageFloor: Effect.Effect<void, WriteError>
   /** Lets the result with this name in `State.keys` expire early (DB27). */
   readonly noteGeneratedKey: (name: string) => void
-  readonly reserve: TransactionHost["reserve"]
+  readonly reserve: PreviewHost["reserve"]
   /** Whether a reservation in this node's queue covers one of the keys. */
   readonly isReserved: (keys: () => ReadonlyArray<string>) => boolean
   /** Sends a reservation without a lease to every node, this one included, for their `onReserve`. Does not wait. */

@@ -72,7 +72,7 @@ const keyOf = (collection: string, id: unknown) =>
 export const collectionKeyOf = (key: string): string => key.slice(0, key.indexOf("/") + 1)
 
 /** What the serving node does for a transaction. */
-export interface TransactionHost<E = never> {
+export interface PreviewHost<E = never> {
   /** Fails with a conflict if the snapshot is no longer kept. */
   readonly preview: (
     request: PreviewRequest,
@@ -83,7 +83,7 @@ export interface TransactionHost<E = never> {
 }
 
 /** What a transaction needs in order to run: a host, and `execute` for the commit. */
-export interface Backend<E = never> extends TransactionHost<E>, Pick<Documents<E>, "execute"> {
+export interface Backend<E = never> extends PreviewHost<E>, Pick<Documents<E>, "execute"> {
   /**
    * Waits for the leader's existing reservations of `keys`. A node makes its reservations on the leader if it
    * can, whereas a preview waits only for those on the node that runs it. Absent on a client.

@@ -38,7 +38,7 @@ import {
   shownToCaller
 } from "@distri/rpc/request/RequestContext"
 import * as Service from "@distri/rpc/service/Service"
-import * as SlotKey from "@distri/rpc/request/SlotKey"
+import * as ChannelKey from "@distri/rpc/request/ChannelKey"
 import { digestOf } from "@distri/rpc/base/keyDigest"
 import type { Keyring, Secret } from "../Keyring.ts"
 import * as KeyedOutcomes from "./keyedOutcomes.ts"
@@ -71,7 +71,7 @@ export interface CallId {
    * outcome, because `fingerprint` is a stored format without marks (FN32).
    */
   readonly marks: string
-  /** Where its outcome is stored: under `key`, or in the slot that a generated key names. */
+  /** Where its outcome is stored: under `key`, or in the channel that a generated key names. */
   readonly place: Pick<Mutation, "key" | "seq" | "fingerprint">
   /** What `keyedOutcomes.ts` authenticates, once it has needed that. */
   text?: string
@@ -101,14 +101,14 @@ export const callIdOf = (
     ? toWhiteSpace(Fingerprint.of(marked.slice(json.length)) % 2 ** 24)
     : ""
   const fingerprint = Fingerprint.of(`${service._tag} ${json}`)
-  const inSlot = SlotKey.parse(sentKey)
-  // One slot serves all users of its client, so the user is a part of the fingerprint instead of the key.
+  const inChannel = ChannelKey.parse(sentKey)
+  // One channel serves all users of its client, so the user is a part of the fingerprint instead of the key.
   const place =
-    inSlot === undefined
+    inChannel === undefined
       ? { key, seq: 0, fingerprint }
       : {
-          key: `${inSlot.slot} ${user === undefined ? (sent?.owner ?? "") : ""}`,
-          seq: inSlot.seq,
+          key: `${inChannel.channel} ${user === undefined ? (sent?.owner ?? "") : ""}`,
+          seq: inChannel.seq,
           fingerprint: Fingerprint.of(`${fingerprint} ${text}`)
         }
   return { service: service._tag, keyring, key, fingerprint, marks, place }

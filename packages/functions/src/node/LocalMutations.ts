@@ -15,7 +15,7 @@ import { Isolation } from "@distri/rpc/calls/isolation"
 import { WrappedRpcError } from "@distri/rpc/server/Endpoint"
 import { CurrentRequest, Redirect } from "@distri/rpc/request/RequestContext"
 import type * as Service from "@distri/rpc/service/Service"
-import * as SlotKey from "@distri/rpc/request/SlotKey"
+import * as ChannelKey from "@distri/rpc/request/ChannelKey"
 import { Mutations } from "../mutations/mutations.ts"
 import { serve } from "../mutations/runMutation.ts"
 import { queriesFor } from "./serve.ts"
@@ -66,11 +66,11 @@ export const make: Effect.Effect<Run, never, Database | Scope.Scope> = Effect.ge
     Context.add(Topics, topics),
     Context.add(Database, yield* Database)
   )
-  const withSlot = makeSlots(yield* mutations.random.ulid)
+  const withChannel = makeChannels(yield* mutations.random.ulid)
   const serviceOf = makeServices()
 
   return ((name, block, idempotencyKey, beforeRetry) =>
-    withSlot((ownKey) => {
+    withChannel((ownKey) => {
       const once = Effect.withFiber((fiber) => {
         const request = {
           idempotencyKey: idempotencyKey ?? ownKey,
@@ -106,15 +106,15 @@ const orNotCommitted = (cause: Cause.Cause<unknown>) => {
   return Effect.fail(new NotCommitted({ message, ...(isStarved && { isStarved }) }))
 }
 
-/** The database keeps one outcome for each slot, and so for each block that runs at a time. */
-const makeSlots = (prefix: string) => {
-  const free: Array<SlotKey.SlotKey> = []
+/** The database keeps one outcome for each channel, and so for each block that runs at a time. */
+const makeChannels = (prefix: string) => {
+  const free: Array<ChannelKey.ChannelKey> = []
   let count = 0
   return <A, E>(use: (key: string) => Effect.Effect<A, E>) =>
     Effect.acquireUseRelease(
-      Effect.sync(() => free.pop() ?? { slot: `${prefix}-${++count}`, seq: 1 }),
-      (key) => use(SlotKey.format(key)),
-      ({ seq, slot }) => Effect.sync(() => free.push({ slot, seq: seq + 1 }))
+      Effect.sync(() => free.pop() ?? { channel: `${prefix}-${++count}`, seq: 1 }),
+      (key) => use(ChannelKey.format(key)),
+      ({ seq, channel }) => Effect.sync(() => free.push({ channel, seq: seq + 1 }))
     )
 }
 

@@ -44,7 +44,7 @@ interface Opened extends FileHead {
 
 export const uploadReceiver = (
   service: Service.Any,
-  file: Parts.FileSlot,
+  file: Parts.FileField,
   path = callPath,
   isForeign = false
 ) => {
@@ -200,7 +200,7 @@ const fileNameIn = (header: string) => {
 /** For OpenAPI. The file is the last field, since generated clients keep the order. */
 export const describeUpload = (
   service: Service.Any,
-  { bytesMax, field = "file" }: Parts.FileSlot,
+  { bytesMax, field = "file" }: Parts.FileField,
   { parameters } = callPath
 ): Pick<Operation, "body" | "otherBody"> => {
   const others = [...fieldsBesideFile(service)].filter(([name]) => !parameters.includes(name))

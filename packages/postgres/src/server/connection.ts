@@ -114,7 +114,11 @@ export const send = (
   })
 
 /** Sends a transaction with the search path and the timeouts of a node. Returns the rows of its last statement. */
-export const transact = (connection: Connection, name: string, ...sqls: ReadonlyArray<string>) => {
+export const inSqlTransaction = (
+  connection: Connection,
+  name: string,
+  ...sqls: ReadonlyArray<string>
+) => {
   const begin = ["begin isolation level read committed", overrideSql(name, /* isLocal */ true)]
   const statements = [...begin, ...sqls, "commit"].map((sql) => ({ sql }))
   return Effect.map(send(connection, statements), (all) => all.at(-2)!)

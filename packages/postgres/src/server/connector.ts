@@ -104,7 +104,7 @@ export const start = (
   const open = Effect.fnUntraced(function* (connection: Checked) {
     const cloud = yield* Schema.check(connection, name, cluster)
     const isMigrating = yield* Migrator.begin(connection, name)
-    yield* Connection.transact(connection, name, setFsyncCheck(!durableStorage))
+    yield* Connection.inSqlTransaction(connection, name, setFsyncCheck(!durableStorage))
     const hasEraEnded = yield* Copies.endLease(connection, name)
     return { cloud, hasEraEnded, isMigrating, isPooled: connection.isPooled }
   })

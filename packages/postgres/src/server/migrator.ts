@@ -8,7 +8,7 @@ import * as Fiber from "effect/Fiber"
 import * as Schedule from "effect/Schedule"
 import * as Migration from "../sql/migration.ts"
 import { format } from "../sql/tables.ts"
-import { transact } from "./connection.ts"
+import { inSqlTransaction } from "./connection.ts"
 import type { Checked, Connector } from "./connector.ts"
 import { explain, Failure, lockTimedOut, refused } from "./failure.ts"
 
@@ -28,7 +28,7 @@ const find = (connection: Checked, name: string, steps: ReadonlyArray<Migration.
       (select rolsuper from pg_roles where oid = relowner) as is_superusers,
       exists (select from pg_publication_tables where schemaname = current_schema() and tablename = 'entries') as is_published
     from pg_class where oid = 'cloud'::regclass`
-  return Effect.map(transact(connection, name, sql), ([row]) => row as never as Found)
+  return Effect.map(inSqlTransaction(connection, name, sql), ([row]) => row as never as Found)
 }
 
 const titleOf = (name: string) => `the migration of the schema ${name} to format ${format}`
@@ -47,7 +47,7 @@ export const begin = Effect.fnUntraced(function* (connection: Checked, name: str
   const found = yield* find(connection, name, [Migration.first, ...Migration.later])
   if (found.due !== 0) return found.due !== null
   if (!found.is_owner) return yield* refused(`${title} cannot begin: ${needsOwner(found)}`)
-  yield* transact(connection, name, Migration.sqlOf(Migration.first)).pipe(
+  yield* inSqlTransaction(connection, name, Migration.sqlOf(Migration.first)).pipe(
     // Each attempt may hold up the other nodes.
     Effect.tapError(() => Effect.sleep(500)),
     Effect.mapError(
@@ -67,7 +67,7 @@ export const begin = Effect.fnUntraced(function* (connection: Checked, name: str
 })
 
 const takeLaterSteps = Effect.fnUntraced(function* (connection: Checked, name: string) {
-  const take = (step: Migration.Step) => transact(connection, name, Migration.sqlOf(step))
+  const take = (step: Migration.Step) => inSqlTransaction(connection, name, Migration.sqlOf(step))
   const alone = (sql: string) => Effect.mapError(connection.driver.query(sql, [], false), explain)
   // A build waits for all older transactions, and holds up nobody meanwhile.
   if (!connection.isPooled) yield* alone("set lock_timeout = 0")
@@ -79,7 +79,11 @@ const takeLaterSteps = Effect.fnUntraced(function* (connection: Checked, name: s
     if (step === Migration.buildKey) {
       // Fails while another node builds, which saves the scan.
       yield* take(step)
-      for (const { page } of yield* transact(connection, name, Migration.pagesWithoutDigests))
+      for (const { page } of yield* inSqlTransaction(
+        connection,
+        name,
+        Migration.pagesWithoutDigests
+      ))
         yield* take(Migration.addDigests(page as number))
     }
     yield* take(step)

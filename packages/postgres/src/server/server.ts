@@ -7,7 +7,7 @@ import type * as Scope from "effect/Scope"
 import * as Latch from "effect/Latch"
 import { Unavailable } from "@distri/log/protocol/ReplicatedLog"
 import type { PostgresOptions } from "./PostgresOptions.ts"
-import { type Connection, overrideSql, queryJson, transact } from "./connection.ts"
+import { type Connection, overrideSql, queryJson, inSqlTransaction } from "./connection.ts"
 import * as Connector from "./connector.ts"
 import { explain, type Failure, poolSize } from "./failure.ts"
 import * as Migrator from "./migrator.ts"
@@ -190,7 +190,7 @@ const makeEras = Effect.fnUntraced(function* (
     yield* isDue.close
     const connection = yield* connect
     if (yield* mayBegin(connection))
-      yield* transact(connection, name, `select ${schema}.lock_2()`, Eras.next)
+      yield* inSqlTransaction(connection, name, `select ${schema}.lock_2()`, Eras.next)
     yield* hasBegun.open
   }).pipe(
     Effect.scoped,

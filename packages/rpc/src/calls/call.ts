@@ -40,7 +40,7 @@ import type { Caller } from "./caller.ts"
 import { recordDuration } from "./clientTelemetry.ts"
 import { makeNodeSelector } from "./nodeSelector.ts"
 import * as GeneratedKey from "../request/GeneratedKey.ts"
-import { withSlots } from "./slots.ts"
+import { withChannels } from "./channels.ts"
 
 /** The allowance for each parameter's framing in an encoded head, such as its length prefix. */
 const paramOverhead = 4
@@ -178,8 +178,8 @@ export const makeRunCall = Effect.gen(function* () {
       return startCall(context, spec, options, repeatOrDefault, startMs, timeoutMs, decode)
     })
   }
-  // Slots are stored, and must not give away `keyPrefix`, which salts the hashes of `nestedCall.ts` (SE25).
-  return withSpans(withSlots((yield* Interceptor)(runCall), yield* secureRandom.uuidV7()))
+  // Channels are stored, and must not give away `keyPrefix`, which salts the hashes of `nestedCall.ts` (SE25).
+  return withSpans(withChannels((yield* Interceptor)(runCall), yield* secureRandom.uuidV7()))
 })
 
 const hasSpan = ({ service }: CallSpec) => service === undefined || isTraced(service, "client")

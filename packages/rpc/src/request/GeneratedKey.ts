@@ -6,7 +6,7 @@
  */
 import * as Context from "effect/Context"
 import type { Request } from "./RequestContext.ts"
-import * as SlotKey from "./SlotKey.ts"
+import * as ChannelKey from "./ChannelKey.ts"
 
 /** A key that Distri derived from a generated one. A call that passes this key is sent as generated too. */
 export const Derived = /* @__PURE__ */ Context.Reference<string | undefined>(
@@ -15,4 +15,4 @@ export const Derived = /* @__PURE__ */ Context.Reference<string | undefined>(
 )
 
 export const isIn = ({ idempotencyKey, isKeyGenerated, sent }: Request): boolean =>
-  isKeyGenerated === true || SlotKey.parse(sent?.key ?? idempotencyKey ?? "") !== undefined
+  isKeyGenerated === true || ChannelKey.parse(sent?.key ?? idempotencyKey ?? "") !== undefined

@@ -9,7 +9,7 @@ import * as Stream from "effect/Stream"
 import * as Options from "../base/Options.ts"
 import { BodyTooLarge } from "../request/RpcError.ts"
 import { InvalidPayload } from "../request/InvalidPayload.ts"
-import { fileAnnotation, fileHead, type FileSlot } from "../codec/values/Parts.ts"
+import { fileAnnotation, fileHead, type FileField } from "../codec/values/Parts.ts"
 
 /** A file as a handler gets it. @category models */
 export interface StreamedFile<E = never, R = never> {
@@ -79,7 +79,7 @@ export const baseName = (path: string): string =>
 
 /** Puts `bytes` into a payload that has only the name and the type of its file. */
 export const join = <E>(
-  { field }: FileSlot,
+  { field }: FileField,
   payload: unknown,
   bytes: Stream.Stream<Uint8Array, E>
 ): unknown => {
@@ -92,7 +92,7 @@ export const join = <E>(
 /** The reverse of `join`, for the payload of a caller. */
 export const split = (
   service: string,
-  { bytesMax: maxBytes, field }: FileSlot,
+  { bytesMax: maxBytes, field }: FileField,
   payload: unknown
 ): Effect.Effect<
   { readonly fields: unknown; readonly input: Stream.Stream<Uint8Array, unknown, unknown> },
@@ -137,7 +137,7 @@ const readBlob = <E>(blob: BlobLike, onError: (error: unknown) => E) =>
 /** Fails in place of the chunk that exceeds `bytesMax`. */
 export const limited = <E, E2>(
   bytes: Stream.Stream<Uint8Array, E>,
-  { bytesMax }: FileSlot,
+  { bytesMax }: FileField,
   onExcess: (error: BodyTooLarge) => E2
 ): Stream.Stream<Uint8Array, E | E2> => {
   let total = 0

@@ -4,7 +4,7 @@ import * as Collection from "@distri/database/collection/Collection"
 import { checkedDocuments } from "@distri/database/collection/checkedDocuments"
 import { makeScan } from "@distri/database/collection/outdatedReads"
 import { withPin } from "@distri/rpc/calls/pin"
-import { usingInTransactions, withHome } from "@distri/database/collection/uses"
+import { usingInTransactions, withUseChecks } from "@distri/database/collection/uses"
 import { guardReads } from "@distri/database/caller/gated"
 import * as LiveQuery from "@distri/database/caller/liveQuery"
 import * as Pacer from "@distri/database/caller/pacer"
@@ -48,7 +48,7 @@ export const makeDatabase: MakeOthers<DatabaseMembers> = Effect.fnUntraced(funct
       })
     )
   )
-  const documents = withPin(withHome(traced, home), pin)
+  const documents = withPin(withUseChecks(traced, home), pin)
   return {
     documents,
     transaction: usingInTransactions<CallError>(

@@ -20,7 +20,7 @@ import {
   type PreviewReply,
   type PreviewRequest,
   type SnapshotRef,
-  type TransactionHost
+  type PreviewHost
 } from "../../protocol/transactionRequests.ts"
 import { Turn } from "./turns.ts"
 
@@ -104,7 +104,7 @@ const escalateKeys = (keys: ReadonlySet<string>): ReadonlyArray<string> =>
 
 /** Makes the `Preview` of one attempt. Each call adds the keys that its request depends on to `keys`. */
 const makePreview = <E>(
-  host: TransactionHost<E>,
+  host: PreviewHost<E>,
   keys: Set<string>,
   isReserved: boolean,
   timeLeft: () => Duration.Duration

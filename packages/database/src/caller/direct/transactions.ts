@@ -39,8 +39,8 @@ import { findIssue } from "../../collection/outdatedReads.ts"
 import { suppliedBy } from "../../collection/upgrades/supplied.ts"
 import {
   checking,
-  CurrentHome,
-  type Home,
+  CurrentUseChecks,
+  type UseChecks,
   relying,
   type Use,
   usesIn,
@@ -89,8 +89,8 @@ export const make = Effect.fnUntraced(function* <E>(backend: Backend<E>) {
     body: (tx: Transaction) => unknown,
     preview: Attempts.Preview<E>
   ) {
-    const home = yield* CurrentHome
-    const { aborted, end, toBatch, tx, uses } = begin(random, preview, home)
+    const useChecks = yield* CurrentUseChecks
+    const { aborted, end, toBatch, tx, uses } = begin(random, preview, useChecks)
     const isolation: { kind: Kind | undefined } = { kind: "transaction" }
     const value = yield* Effect.ensuring(
       Effect.provideService(
@@ -116,7 +116,7 @@ export const make = Effect.fnUntraced(function* <E>(backend: Backend<E>) {
     return (timeout: Duration.Duration) =>
       Effect.as(
         unwrapBatchError(
-          guardWrite(() => checking(home, uses, backend.execute(batch, { timeout })))
+          guardWrite(() => checking(useChecks, uses, backend.execute(batch, { timeout })))
         ),
         value
       )
@@ -172,7 +172,11 @@ const checkRead = (query: Read) =>
  * After `end`, any read or write is a defect. `toBatch` returns the writes to commit and the reads to
  * validate. Each read records how many writes preceded it (`position`) and the `hash` of its result.
  */
-const begin = <E>(random: Random, preview: Attempts.Preview<E>, home: Home | undefined) => {
+const begin = <E>(
+  random: Random,
+  preview: Attempts.Preview<E>,
+  useChecks: UseChecks | undefined
+) => {
   const operations: Array<TransactionWrite> = []
   const reads: Array<Read & { readonly position: number; readonly hash: number }> = []
   const uses: Array<Use> = []
@@ -204,7 +208,7 @@ const begin = <E>(random: Random, preview: Attempts.Preview<E>, home: Home | und
     collection: (collection) =>
       refusingTextOrder(
         collection as Any,
-        typedCollection(collection as Any, tx, findStored, orAbort, home)
+        typedCollection(collection as Any, tx, findStored, orAbort, useChecks)
       ) as never,
     find: withoutOptions((query: Read) =>
       Effect.map(findStored(query), (found) => found.map(({ document }) => document))
@@ -279,7 +283,7 @@ const typedCollection = (
   { count, execute: unchecked }: Transaction,
   findStored: (read: Read) => Effect.Effect<ReadonlyArray<Found>>,
   orAbort: <A>(step: Effect.Effect<A, WriteError>) => Effect.Effect<A>,
-  home: Home | undefined
+  useChecks: UseChecks | undefined
 ): TransactionCollection<DocumentSchema> => {
   const { collection } = definition
   const { codec, operations } = codecAndOperationsOf(definition)
@@ -294,14 +298,14 @@ const typedCollection = (
     )
   const used = <A, E>(step: Effect.Effect<A, E>) => {
     const use = { definition, mayAdd: false }
-    const [finding, relied] = [home?.onUse(use), relying([use], step)]
+    const [finding, relied] = [useChecks?.onUse(use), relying([use], step)]
     return finding ? Effect.andThen(refuseIf(finding), relied) : relied
   }
   const findAll = (filter: Fields, limit: number) => findStored({ collection, filter, limit })
   const checked = <A, E>(query: object, read: Effect.Effect<A, E>) =>
     used(
       suppliedBy(definition)
-        ? Effect.andThen(refuseIf(findIssue(definition, query, findAll, home)), read)
+        ? Effect.andThen(refuseIf(findIssue(definition, query, findAll, useChecks)), read)
         : read
     )
   const exists = (name: string, _id: string) => Effect.map(count(name, { _id }), Boolean)

@@ -11,11 +11,11 @@ import {
   keysMax,
   leaseMaxMs,
   sharedPrefix,
-  type TransactionHost
+  type PreviewHost
 } from "../../protocol/transactionRequests.ts"
 
 export interface Queue {
-  readonly reserve: TransactionHost["reserve"]
+  readonly reserve: PreviewHost["reserve"]
   readonly newName: Effect.Effect<string>
   /** One that disappears delays the others for at least this long. */
   readonly leaseMinMs: number

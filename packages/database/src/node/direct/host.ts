@@ -12,11 +12,7 @@ import * as Pacer from "../../caller/pacer.ts"
 import type { Reads } from "../reads/reads.ts"
 import { reject } from "../../protocol/refusals.ts"
 import * as SnapshotCursors from "../reads/snapshotCursors.ts"
-import {
-  keysOf,
-  type Reservation,
-  type TransactionHost
-} from "../../protocol/transactionRequests.ts"
+import { keysOf, type Reservation, type PreviewHost } from "../../protocol/transactionRequests.ts"
 
 /**
  * Makes the cache of the transactions' snapshots. The node is not notified when a transaction ends, so a full
@@ -32,9 +28,9 @@ export const make = Effect.fnUntraced(function* (
   { observe, stateFor }: Pick<Reads, "observe" | "stateFor">,
   snapshots: SnapshotCursors.SnapshotCursors,
   home: string,
-  reserve: TransactionHost["reserve"],
+  reserve: PreviewHost["reserve"],
   onReserve: (reservation: Reservation) => void
-): Effect.fn.Return<TransactionHost, never, ReplicatedLog> {
+): Effect.fn.Return<PreviewHost, never, ReplicatedLog> {
   const runWork: Run = ((yield* ReplicatedLog).documents ?? (yield* Pacer.make)).run
   return {
     reserve: (reservation) =>

@@ -24,7 +24,7 @@ export interface Parts {
   /** The payload field that holds the input stream. Absent if the stream is the whole payload, or a file. */
   readonly inputField?: string
   /** Set if the input stream is the bytes of a file. `payload` then has its name and type. */
-  readonly file?: FileSlot
+  readonly file?: FileField
   /** An item of the output stream. */
   readonly output?: Schema.Top
   /** `undefined` for a service without streams. */
@@ -32,7 +32,7 @@ export interface Parts {
 }
 
 /** The place of a `Service.file` in a payload. @category models */
-export interface FileSlot {
+export interface FileField {
   /** Undefined if the file is the whole payload. */
   readonly field: string | undefined
   readonly bytesMax: number
@@ -42,7 +42,7 @@ export interface FileSlot {
 export const fileAnnotation = "distri/file"
 export const fileHead = { name: Schema.String, type: Schema.String }
 
-const fileSlotOf = ({ ast }: Schema.Top, field?: string): FileSlot | undefined => {
+const fileFieldOf = ({ ast }: Schema.Top, field?: string): FileField | undefined => {
   const bytesMax = ast.annotations?.[fileAnnotation]
   const isPlain = ast.checks === undefined && !SchemaAST.isOptional(ast)
   return typeof bytesMax === "number" && isPlain ? { field, bytesMax } : undefined
@@ -81,10 +81,10 @@ const requestParts = (
   // The stream cannot be split off a class or a struct with checks: validating those needs every field.
   const isPlainStruct = payload.ast._tag === "Objects" && payload.ast.checks === undefined
   if (!isPlainStruct) return { payload }
-  const whole = fileSlotOf(payload)
+  const whole = fileFieldOf(payload)
   if (whole) return { payload: Schema.Struct(fileHead), input: Schema.Uint8Array, file: whole }
   for (const [inputField, schema] of Object.entries(fields)) {
-    const file = fileSlotOf(schema, inputField)
+    const file = fileFieldOf(schema, inputField)
     if (file)
       return {
         payload: Schema.Struct({ ...fields, [inputField]: Schema.Struct(fileHead) }),

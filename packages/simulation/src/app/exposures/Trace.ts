@@ -21,6 +21,7 @@ import type { Request } from "../script/Script.ts"
 import { type Control, controlOf, schedulesRead } from "./controls.ts"
 import { type Leaf, leavesIn, type Links } from "./documents.ts"
 import { callerOf, type Flow, isCronJob, lineageOf, type Output } from "./Flow.ts"
+import { readRequest } from "./requests.ts"
 import { recordedBy } from "./Rights.ts"
 import { Alteration, type Dependence, findDependence, vectorsIn } from "./scores.ts"
 import { destinationsOf, isWrite } from "./uses.ts"
@@ -294,27 +295,3 @@ const isQuery = (service: Service.Any): boolean => Service.optionsOf(service).ki
 
 const keyOf = (value: unknown) =>
   JSON.stringify(value, (_, each) => (typeof each === "bigint" ? String(each) : each)) ?? ""
-
-/**
- * Reads what an outgoing request carries, without delaying or consuming it.
- *
- * Calls `use` with the URL, the headers and the body. It leaves out a stream or a blob, which may need real I/O.
- */
-const readRequest = (
-  request: Request,
-  body: unknown,
-  use: (leaves: ReadonlyArray<Leaf>) => void
-): void => {
-  const { headers, url } = request
-  const finish = (content: unknown) => use(leavesIn([content, url, [...headers.values()]]))
-  if (body instanceof URLSearchParams || body instanceof FormData) return finish([...body.values()])
-  if (body instanceof ArrayBuffer) return finish(new Uint8Array(body))
-  if (typeof body === "string" || body instanceof Uint8Array) return finish(body)
-  const isText = /json|text|urlencoded/.test(headers.get("content-type") ?? "")
-  if (body !== undefined || !isText) return finish(undefined)
-  // The program has passed a `Request`.
-  request
-    .clone()
-    .text()
-    .then(finish, () => finish(undefined))
-}
