@@ -1,5 +1,8 @@
-import { assert, it } from "vitest"
-import { ruleCoverage, type Test } from "./ruleCoverage.ts"
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs"
+import { tmpdir } from "node:os"
+import { join } from "node:path"
+import { assert, it, onTestFinished } from "vitest"
+import { ruleCoverage, rulesIn, type Test } from "./ruleCoverage.ts"
 import type { Stage } from "./stages.ts"
 
 const aTest = (stage: Stage, outcome: Test["outcome"], name = "[AB1]"): Test => ({
@@ -36,3 +39,22 @@ it.for(["slow @long", "[ab1] in lower case", "[AB1, AB2] a list", "[AB2] unknown
   "rejects the mistake in name %#",
   (name) => assert.lengthOf(ruleCoverage([], [aTest("first", "passed", name)], "first").problems, 1)
 )
+
+it("reads the root page and those of the packages, and rejects an id that occurs twice", () => {
+  const root = mkdtempSync(join(tmpdir(), "distri-rules-"))
+  onTestFinished(() => rmSync(root, { recursive: true }))
+  for (const [folder, text] of Object.entries({
+    ".": "- AB1. On two pages.\n- AB2. Only cites AB4. That is no repeat.",
+    "packages/one": "- AB1. On two pages.\n- AB3. Twice on one page.\n- AB3. Again.",
+    "packages/two": "- AB4. Once.",
+    "packages/three": "No rules."
+  })) {
+    mkdirSync(join(root, folder), { recursive: true })
+    writeFileSync(join(root, folder, "SPEC.md"), text)
+  }
+  const tests = [aTest("first", "passed", "[AB1] [AB2] [AB3] [AB4]")]
+  assert.sameMembers(ruleCoverage(rulesIn(root), tests, "first").problems, [
+    "AB1 names two rules",
+    "AB3 names two rules"
+  ])
+})

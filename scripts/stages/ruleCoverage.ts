@@ -1,4 +1,6 @@
-/** Decides which rules of SPEC.md a stage must prove, and whether its tests have done so. */
+/** Decides which rules of the specification a stage must prove, and whether its tests have done so. */
+import { globSync, readFileSync } from "node:fs"
+import { join } from "node:path"
 import type { Stage } from "./stages.ts"
 
 export interface Test {
@@ -8,7 +10,13 @@ export interface Test {
   readonly outcome: "passed" | "excused" | "other"
 }
 
-/** The ids of SPEC.md in the names of tests. */
+/** The id of each rule on the root page and the pages of the packages, as often as it occurs. */
+export const rulesIn = (root: string): ReadonlyArray<string> =>
+  globSync(["SPEC.md", "packages/*/SPEC.md"], { cwd: root }).flatMap(
+    (page) => readFileSync(join(root, page), "utf8").match(/(?<=^- )[A-Z]{2,3}\d+(?=\. )/gm) ?? []
+  )
+
+/** The ids of rules in the names of tests. */
 const namedBy = (tests: ReadonlyArray<Test>): ReadonlySet<string> =>
   new Set(tests.flatMap(({ name }) => name.match(/(?<=\[)[A-Z]{2,3}\d+(?=\])/g) ?? []))
 
@@ -42,7 +50,7 @@ export const ruleCoverage = (
         .map((id) => `${id} has no test that ran and passed in the ${stage} stage`),
       ...[...namedBy(tests)]
         .filter((id) => !rules.includes(id))
-        .map((id) => `${id} is not in SPEC.md`),
+        .map((id) => `${id} is in no SPEC.md`),
       ...tests
         .filter(({ name }) => mistake.test(name))
         .map(
