@@ -20,6 +20,7 @@ it("each pattern of a part matches a file", () => {
 
 it.each([
   ["docs/guides/rules.md", []],
+  ["packages/cluster/SPEC.md", []],
   ["README.md", ["commands"]],
   ["docs/start/tutorial.md", ["tutorial"]],
   [

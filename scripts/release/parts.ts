@@ -250,8 +250,10 @@ export const rounds: ReadonlyArray<ReadonlyArray<ReadonlyArray<string>>> = [
   [["conformance"], ["fuzz"]]
 ]
 
-/** The names of the parts that cover any of the `changed` files. */
+/** The names of the parts that cover any of the `changed` files. No part reads the specification. */
 export const partsFor = (changed: ReadonlyArray<string>): ReadonlyArray<string> =>
   Object.keys(parts).filter((name) =>
-    parts[name]!.covers.some((pattern) => changed.some((file) => matchesGlob(file, pattern)))
+    parts[name]!.covers.some((pattern) =>
+      changed.some((file) => !file.endsWith("/SPEC.md") && matchesGlob(file, pattern))
+    )
   )
