@@ -3,9 +3,9 @@
  * `pnpm check limits [SCENARIO ...]`. Fails if a step takes over 200 ms of CPU time, excluding garbage
  * collection.
  */
-import { StatsService } from "@distri/features/monitoring/PublicServices"
 import * as Effect from "effect/Effect"
 import { setTimeout as sleep } from "node:timers/promises"
+import { StatsService } from "@distri/features/monitoring/StatsService"
 import * as Cloud from "../log/Cloud.ts"
 import * as Programs from "../programs.ts"
 import { nodeProgram, takeLongestStep } from "./longestStep.ts"

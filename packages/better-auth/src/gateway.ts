@@ -6,6 +6,7 @@ import * as Stream from "effect/Stream"
 import { Client } from "@distri/core/Client"
 import type { AccountRequest, Accounts } from "@distri/gateway/Accounts"
 import type { Address } from "@distri/rpc/transport/Address"
+import { offers } from "@distri/rpc/wire/UpdateInfo"
 import type { Login } from "./BetterAuth.ts"
 import { needsHash } from "./services.ts"
 import type { Settings } from "./settings.ts"
@@ -107,7 +108,7 @@ const makeSpreading = ({ services: { Respond } }: Settings) => {
     const views = Option.getOrUndefined(yield* Stream.runHead(nodes))?.values() ?? []
     const addresses = Array.from(views)
       .filter(({ info, status }) => status === "up" && info.state === "ready")
-      .filter(({ info }) => info.services.some(({ name }) => name === Respond._tag))
+      .filter(({ info }) => offers(info, Respond))
       .map(({ info }) => info.address as Address)
     if (addresses.length < 2) return yield* call(Respond, request)
     const node = (yield* Random.shuffle(addresses)).reduce((best, each) =>

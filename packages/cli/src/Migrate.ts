@@ -1,13 +1,14 @@
 /** `distri migrate`: rewrites the documents that need an upgrade, with the schemas that the nodes have. */
+import * as Command from "effect/cli/Command"
+import * as Effect from "effect/Effect"
+import * as Stream from "effect/Stream"
 import { Client } from "@distri/core"
 import {
   ListMigrations,
   Migrate,
   type MigrationStatus
 } from "@distri/features/upgrades/DataServices"
-import * as Command from "effect/cli/Command"
-import * as Effect from "effect/Effect"
-import * as Stream from "effect/Stream"
+import { offers } from "@distri/rpc/wire/UpdateInfo"
 import { atNode, discoverViews, withClient } from "./terminal/Connection.ts"
 import { booleanFlag, optionalArgument } from "./terminal/Flags.ts"
 import { explainErrors, noteHints } from "./operator/Operator.ts"
@@ -28,9 +29,7 @@ import * as Progress from "./terminal/Progress.ts"
  * the last choice: it may have just started, and otherwise the call fails.
  */
 const findNode = Effect.map(discoverViews, (views) => {
-  const offering = views.filter(({ info }) =>
-    info.services.some(({ name }) => name === ListMigrations._tag)
-  )
+  const offering = views.filter(({ info }) => offers(info, ListMigrations))
   const up = offering.filter(({ status }) => status === "up")
   const ready = up.filter(({ info }) => info.state === "ready")
   const leader = ready.find(({ info }) => info.role === "leader")

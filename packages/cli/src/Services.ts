@@ -1,11 +1,12 @@
 /** `distri services`: lists the services of a cloud. */
-import { Client } from "@distri/core"
-import { isBuiltIn } from "@distri/features/monitoring/PublicServices"
-import { fetchKinds } from "@distri/core/cloud/ServiceKinds"
-import type { UpdateInfo } from "@distri/rpc/wire/UpdateInfo"
 import * as Arr from "effect/Array"
 import * as Command from "effect/cli/Command"
 import * as Effect from "effect/Effect"
+import { Client } from "@distri/core"
+import { isBuiltIn } from "@distri/features/monitoring/StatusServices"
+import { ServiceKinds } from "@distri/core/cloud/ServiceKinds"
+import type { UpdateInfo } from "@distri/rpc/wire/UpdateInfo"
+import { fetchStatus } from "@distri/core/operator/nodeStatus"
 import { discoverViews, withClient } from "./terminal/Connection.ts"
 import { booleanFlag } from "./terminal/Flags.ts"
 import { describe, note, reportAll } from "./terminal/Output.ts"
@@ -50,8 +51,11 @@ export const services = Command.make(
 
 /** The services of one node. Their kind is `unknown` if the node does not tell it to this caller. */
 const offersOf = Effect.fnUntraced(function* (info: UpdateInfo) {
-  const kinds = yield* Effect.orElseSucceed(fetchKinds((yield* Client).call, info), () => undefined)
-  const fallback = { kind: kinds === undefined ? "unknown" : "service", needsUser: false }
+  const kinds = yield* Effect.orElseSucceed(
+    fetchStatus((yield* Client).call, info, ServiceKinds),
+    () => null
+  )
+  const fallback = { kind: kinds === null ? "unknown" : "service", needsUser: false }
   return info.services.map((service) => ({
     ...service,
     ...(kinds?.find(({ name }) => name === service.name) ?? fallback),

@@ -1,22 +1,23 @@
 /** `distri nodes`, `stats` and `top`: show the state, counters and load of the nodes. */
-import { Address, Client, Diagnosis, type EngineServers, Stats, StorageStats } from "@distri/core"
-import { EngineStats, summarize } from "@distri/features/monitoring/EngineStats"
-import { DashboardStats } from "@distri/features/monitoring/PublicServices"
-import { describeHold } from "@distri/features/admin/MoveServices"
-import * as SingleNode from "@distri/core/cloud/SingleNode"
-import { ThreadStats } from "@distri/rpc/threads/ThreadStats"
 import * as Command from "effect/cli/Command"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import { sumAll } from "effect/Number"
-import * as Option from "effect/Option"
+import { Address, Client, Diagnosis, type EngineServers, Stats, StorageStats } from "@distri/core"
+import { DashboardStats, EngineStats } from "@distri/features/monitoring/StatusServices"
+import { summarize } from "@distri/features/monitoring/engineHealth"
+import { describeHold } from "@distri/features/admin/MoveServices"
+import * as SingleNode from "@distri/core/cloud/SingleNode"
+import { ThreadStats } from "@distri/rpc/threads/ThreadStats"
+import { fetchStatus } from "@distri/core/operator/nodeStatus"
+import type * as Service from "@distri/rpc/service/Service"
 import {
   atNode,
   currentStats,
   currentViews,
   discover,
-  hasReplied,
   discoverStats,
+  hasReplied,
   type Unreachable,
   withClient
 } from "./terminal/Connection.ts"
@@ -49,17 +50,17 @@ const commonColumns: Columns<NodeStatus> = {
 
 type Engine = ReturnType<typeof summarize>
 
-const briefly = (address: string) =>
-  ({ node: Address.Address.make(address), timeout: "2 seconds" }) as const
-
 /** What the nodes report of the servers of their engine, by name. */
 const fetchServers = Effect.fnUntraced(function* (all: ReadonlyArray<NodeStatus>) {
   const { call } = yield* Client
   const ask = ({ address, node }: Stats.Stats) =>
-    Effect.match(call(EngineStats, undefined, briefly(address)), {
-      onSuccess: (servers) => (servers === null ? [] : [[node, servers] as const]),
-      onFailure: () => []
-    })
+    Effect.match(
+      call(EngineStats, undefined, { node: Address.Address.make(address), timeout: "2 seconds" }),
+      {
+        onSuccess: (servers) => (servers === null ? [] : [[node, servers] as const]),
+        onFailure: () => []
+      }
+    )
   const external = all.filter(hasReplied).filter(({ voters }) => voters.length === 0)
   return (yield* Effect.forEach(external, ask, { concurrency: "unbounded" })).flat()
 })
@@ -113,9 +114,9 @@ export const describeHealth = (
 const fetchObstacle = Effect.fnUntraced(function* (all: ReadonlyArray<NodeStatus>) {
   const leader = Stats.leaderOf(all.filter(hasReplied))
   if (leader === undefined) return undefined
-  const heldFor = (yield* fetchFrom(DashboardStats)(leader))?.heldFor
+  const heldFor = (yield* fetchFrom(leader, DashboardStats))?.heldFor
   if (heldFor !== undefined) return Object.values(describeHold(heldFor)).join(" ")
-  const isFull = leader.survives >= 0 && (yield* fetchFrom(Diagnosis)(leader))?.database?.isFull
+  const isFull = leader.survives >= 0 && (yield* fetchFrom(leader, Diagnosis))?.database?.isFull
   return isFull
     ? 'The database is full, so writes that add data fail; see "distri stats".'
     : undefined
@@ -163,23 +164,17 @@ export const nodes = Command.make(
 )
 
 /** Undefined if the node does not answer or does not offer the service to this caller. */
-const fetchFrom = <
-  S extends typeof StorageStats | typeof Diagnosis | typeof ThreadStats | typeof DashboardStats
->(
+const fetchFrom = Effect.fnUntraced(function* <S extends Service.Any>(
+  { address, node }: Stats.Stats,
   service: S
-) =>
-  Effect.fnUntraced(function* ({ address, node }: Stats.Stats) {
-    const { call } = yield* Client
-    const view = (yield* currentViews).find(({ info }) => info.node === node)
-    // A call of a service that the node lacks would count as a refusal.
-    if (!view?.info.services.some(({ name }) => name === service._tag)) return undefined
-    // A node that is slow is the one to hear from.
-    const options = { ...briefly(address), timeout: "5 seconds" } as const
-    const reply = yield* Effect.option(call(service as typeof StorageStats, undefined, options))
-    return Option.getOrUndefined(reply) as S["successSchema"]["Type"] | undefined
-  })
+) {
+  const { services = [] } = (yield* currentViews).find(({ info }) => info.node === node)?.info ?? {}
+  // A node that is slow is the one to hear from.
+  const reply = fetchStatus((yield* Client).call, { address, services }, service, "5 seconds")
+  return yield* Effect.orElseSucceed(reply, () => undefined)
+})
 
-const fetchStorage = fetchFrom(StorageStats)
+const fetchStorage = (stats: Stats.Stats) => fetchFrom(stats, StorageStats)
 
 /** In a form that `distri restore --at` accepts. */
 const describePeriod = ({ fromMs, toMs }: Record<"fromMs" | "toMs", number>) =>
@@ -205,8 +200,8 @@ const noDiagnosis = field("Time by User", "unknown: the node did not say")
 
 const inspect = Effect.fnUntraced(function* (one: NodeStatus) {
   if (!hasReplied(one)) return { json: one, text: `${one.node} (${one.error})`, diagnosed: [] }
-  const [storage, diagnosis] = [yield* fetchStorage(one), yield* fetchFrom(Diagnosis)(one)]
-  const threadPools = yield* fetchFrom(ThreadStats)(one)
+  const [storage, diagnosis] = [yield* fetchStorage(one), yield* fetchFrom(one, Diagnosis)]
+  const threadPools = yield* fetchFrom(one, ThreadStats)
   const lines = [
     Stats.render(one),
     ...(threadPools ?? []).map(renderPool),

@@ -2,12 +2,13 @@
  * What the gate of the nodes says to this gateway (AC8). The gateway's own definition of a collection may lack the
  * rules, and a deploy of the nodes may add them while it runs.
  */
-import type { Client } from "@distri/core/Client"
-import { GateService } from "@distri/core/cloud/GateService"
-import { StatsService } from "@distri/features/monitoring/StatsService"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
+import type { Client } from "@distri/core/Client"
+import { GateService } from "@distri/core/cloud/GateService"
+import { StatsService } from "@distri/features/monitoring/StatsService"
+import { offers } from "@distri/rpc/wire/UpdateInfo"
 import type { Auth } from "./auth.ts"
 
 export type NodeGate = Effect.Success<ReturnType<typeof make>>
@@ -21,9 +22,7 @@ export const make = Effect.fnUntraced(function* (
   let answer: typeof GateService.successSchema.Type | undefined
   const views = Effect.map(Stream.runHead(nodes), (all) => [...Option.getOrThrow(all).values()])
   const renew = Effect.gen(function* () {
-    const isOffered = (yield* views).some(({ info }) =>
-      info.services.some(({ name }) => name === GateService._tag)
-    )
+    const isOffered = (yield* views).some(({ info }) => offers(info, GateService))
     answer = isOffered
       ? yield* call(GateService, { collections }, { timeout: "2 seconds" })
       : withoutGate

@@ -1,20 +1,21 @@
 /** `distri db cascades`, and what other commands ask about references and upgrades. */
+import * as Command from "effect/cli/Command"
+import * as Effect from "effect/Effect"
+import * as Schedule from "effect/Schedule"
 import { Client } from "@distri/core"
 import {
   ListCascades,
   ListMigrations,
   ListReferences
 } from "@distri/features/upgrades/DataServices"
-import * as Command from "effect/cli/Command"
-import * as Effect from "effect/Effect"
-import * as Schedule from "effect/Schedule"
+import { offers } from "@distri/rpc/wire/UpdateInfo"
 import { discoverViews, withClient } from "../terminal/Connection.ts"
 import { explainErrors } from "../operator/Operator.ts"
 import { describe, note, reportAll } from "../terminal/Output.ts"
 
 /** Nodes without references do not offer these services. */
 const isOffered = Effect.map(discoverViews, (views) =>
-  views.some(({ info }) => info.services.some(({ name }) => name === ListCascades._tag))
+  views.some(({ info }) => offers(info, ListCascades))
 )
 
 export const listCascades = Effect.gen(function* () {

@@ -1,8 +1,9 @@
 /** `distri db keep`: shows the bounds of collections, and puts a declared one into force (KP5). */
-import { Backup, Client } from "@distri/core"
-import { ApplyBound, ListBounds } from "@distri/features/bounds/BoundServices"
 import * as Command from "effect/cli/Command"
 import * as Effect from "effect/Effect"
+import { Backup, Client } from "@distri/core"
+import { ApplyBound, ListBounds } from "@distri/features/bounds/BoundServices"
+import { offers } from "@distri/rpc/wire/UpdateInfo"
 import { discoverViews, withClient } from "../terminal/Connection.ts"
 import { booleanFlag, optionalArgument } from "../terminal/Flags.ts"
 import { explainErrors } from "../operator/Operator.ts"
@@ -19,9 +20,7 @@ import { failCommand } from "../terminal/Program.ts"
 import { announce } from "./checks.ts"
 
 const listBounds = Effect.gen(function* () {
-  const isOffered = (yield* discoverViews).some(({ info }) =>
-    info.services.some(({ name }) => name === ListBounds._tag)
-  )
+  const isOffered = (yield* discoverViews).some(({ info }) => offers(info, ListBounds))
   return isOffered ? yield* (yield* Client).call(ListBounds, undefined) : []
 })
 

@@ -2,12 +2,9 @@
  * Tells tools which services are queries or mutations, and which need a user. It is a service of its own,
  * because a node's report is a wire format that cannot gain fields.
  */
-import * as Effect from "effect/Effect"
 import type * as Rpc from "effect/rpc/Rpc"
 import * as Schema from "effect/Schema"
 import * as Service from "@distri/rpc/service/Service"
-import type { UpdateInfo } from "@distri/rpc/wire/UpdateInfo"
-import type { Address } from "@distri/rpc/transport/Address"
 
 /** `kind` is `query`, `mutation` or `service`, or a word of a later release. @category schemas */
 export const ServiceKind = Schema.Struct({
@@ -35,16 +32,3 @@ export const kindsOf = (services: Iterable<Rpc.Any>): ReadonlyArray<ServiceKind>
     if (isPlain || Service.callersOf(options) === "nodes") return []
     return [{ name: service._tag, kind, needsUser }]
   })
-
-/** Asks one node, if it offers `ServiceKinds`. `call` is that of a `Client`. @category getters */
-export const fetchKinds = <E>(
-  call: (
-    service: typeof ServiceKinds,
-    payload: void,
-    options: { readonly node: Address; readonly timeout: number }
-  ) => Effect.Effect<ReadonlyArray<ServiceKind>, E>,
-  { address, services }: Pick<UpdateInfo, "address" | "services">
-): Effect.Effect<ReadonlyArray<ServiceKind>, E> =>
-  services.some(({ name }) => name === ServiceKinds._tag)
-    ? call(ServiceKinds, undefined, { node: address as Address, timeout: 1500 })
-    : Effect.succeed([])

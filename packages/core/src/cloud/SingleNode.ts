@@ -4,7 +4,7 @@
  */
 import * as Effect from "effect/Effect"
 import * as Service from "@distri/rpc/service/Service"
-import type { UpdateInfo } from "@distri/rpc/wire/UpdateInfo"
+import { offers, type UpdateInfo } from "@distri/rpc/wire/UpdateInfo"
 import type { NodePart } from "@distri/features/node/NodePart"
 import type { Stats } from "@distri/features/monitoring/Stats"
 
@@ -24,7 +24,4 @@ export type Views = ReadonlyArray<{ readonly info: Pick<UpdateInfo, "node" | "se
 
 /** Whether the leader is the only voter, and is meant to be. */
 export const isDeliberate = ({ node, voters }: Stats, views: Views): boolean =>
-  voters.length === 1 &&
-  views.some(
-    ({ info }) => info.node === node && info.services.some(({ name }) => name === SingleNode._tag)
-  )
+  voters.length === 1 && views.some(({ info }) => info.node === node && offers(info, SingleNode))

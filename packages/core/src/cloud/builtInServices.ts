@@ -7,17 +7,17 @@ import { LogServices } from "@distri/log/protocol/LogServices"
 import { AccessServices } from "@distri/features/admin/AccessServices"
 import * as BackupService from "@distri/features/backup/BackupService"
 import { ConsumerServices } from "@distri/features/topics/ConsumerServices"
-import { Diagnosis } from "@distri/features/monitoring/Diagnosis"
-import { EngineStats } from "@distri/features/monitoring/EngineStats"
-import { ListFailures } from "@distri/features/monitoring/failures/FailureService"
-import { MoveServices } from "@distri/features/admin/MoveServices"
-import { NodeRequest } from "@distri/features/node/NodeRequests"
 import {
   DashboardStats,
   DetailedStats,
-  PublicServices
-} from "@distri/features/monitoring/PublicServices"
-import { ReplicaStats } from "@distri/features/monitoring/ReplicaStats"
+  Diagnosis,
+  EngineStats,
+  PublicServices,
+  ReplicaStats
+} from "@distri/features/monitoring/StatusServices"
+import { ListFailures } from "@distri/features/monitoring/failures/FailureService"
+import { MoveServices } from "@distri/features/admin/MoveServices"
+import { NodeRequest } from "@distri/features/node/NodeRequests"
 import { WorkflowServices } from "@distri/features/admin/WorkflowServices"
 import { ListLimits } from "./capacity.ts"
 import * as NodeList from "./reports/nodeList.ts"

@@ -21,6 +21,7 @@ import type { NodeId, UpdateInfo } from "@distri/rpc/wire/UpdateInfo"
 import { coarseSleep } from "@distri/rpc/base/sharedTimer"
 import { callNode } from "@distri/features/node/NodeCall"
 import { isComputeOnly } from "@distri/features/node/ComputeOnly"
+import * as Survey from "@distri/features/node/Survey"
 
 const NodeLimits = Schema.Struct({
   node: Schema.String,
@@ -47,6 +48,7 @@ export const layer = (self: UpdateInfo, given: Capacity.Configured = {}) =>
 const make = Effect.fnUntraced(function* (self: UpdateInfo, given: Capacity.Configured) {
   const [{ status }, { nodes }] = [yield* LogMember, yield* NodeTable]
   const [pool, { memory }] = [yield* ConnectionPool, yield* Load]
+  const holders = yield* Survey.makeOthers(self.node, "holders")
   const isExternal = (yield* ReplicatedLog).documents !== undefined
   const own = Capacity.ofNode(given, isExternal, memory?.heapBytes)
   const known = new Map<string, typeof NodeLimits.Type>()
@@ -66,21 +68,17 @@ const make = Effect.fnUntraced(function* (self: UpdateInfo, given: Capacity.Conf
     known.get(node)?.incarnation === incarnation
 
   const refresh = Effect.gen(function* () {
-    const { leader, voters } = yield* status
+    const [{ leader }, others] = [yield* status, yield* holders]
     const views = SubscriptionRef.getUnsafe(nodes)
-    const others = Array.from(views.values()).filter(
-      ({ info, status: liveness }) =>
-        info.node !== self.node &&
-        !isComputeOnly(info) &&
-        (voters.includes(info.node) || (liveness !== "down" && info.state === "ready"))
-    )
-    const missing = others.flatMap(({ info, status: liveness }) =>
-      liveness !== "down" && info.services.length > 0 && !isKnown(info) ? [info.node] : []
+    const missing = others.flatMap(({ node, view }) =>
+      view && view.status !== "down" && view.info.services.length > 0 && !isKnown(view.info)
+        ? [node]
+        : []
     )
     if (leader === self.node) yield* Effect.forEach(missing, ask, { concurrency: 8 })
     else if (missing.length > 0 && leader !== undefined) yield* ask(leader)
     for (const node of known.keys()) if (!views.has(node as NodeId)) known.delete(node)
-    const reported = others.flatMap(({ info }) => known.get(info.node) ?? [])
+    const reported = others.flatMap(({ node }) => known.get(node) ?? [])
     const defers = isComputeOnly(views.get(self.node)?.info ?? self) && reported.length > 0
     current = Capacity.ofCloud(defers ? { ...own, memory: Infinity } : own, reported)
   })

@@ -18,6 +18,7 @@ import { NodeTable, type NodeView } from "@distri/rpc/nodes/NodeTable"
 import type { NodeId } from "@distri/rpc/wire/UpdateInfo"
 import { callNode } from "@distri/features/node/NodeCall"
 import { isRunning, makeIsUnsure } from "@distri/features/node/runningNodes"
+import * as Survey from "@distri/features/node/Survey"
 
 /** `ownLanguage`: the highest language that this node lets the cloud enable. */
 export const layer = (self: NodeId, ownLanguage: number, hasEngine: boolean) =>
@@ -25,24 +26,13 @@ export const layer = (self: NodeId, ownLanguage: number, hasEngine: boolean) =>
     OtherNodes,
     Effect.gen(function* () {
       const { status: logStatus } = yield* LogMember
-      const { nodes } = yield* NodeTable
+      const readers = yield* Survey.makeOthers(self, "readers")
       const pool = yield* ConnectionPool
       const isUnsure = hasEngine ? yield* makeIsUnsure(self) : () => false
 
-      /**
-       * The other nodes that are not known to support `language`. A member of the log counts even while it is
-       * down, because the cloud relies on its return.
-       */
+      /** The other nodes that are not known to support `language`. */
       const nodesWithout = (language: number) =>
-        Effect.map(logStatus, ({ learners, voters }) => {
-          const views = SubscriptionRef.getUnsafe(nodes)
-          const running = Array.from(views.values())
-            .filter(isRunning)
-            .map(({ info }) => info.node)
-          return Array.from(new Set([...voters, ...learners, ...running]))
-            .map((node) => ({ node, view: views.get(node as NodeId) }))
-            .filter(({ node, view }) => node !== self && languageOf(view) < language)
-        })
+        Effect.map(readers, (all) => all.filter(({ view }) => languageOf(view) < language))
 
       /** If all of `nodesWithout` have just started, waits up to 1 s for them to list their services. */
       const awaitServiceLists = (language: number) =>

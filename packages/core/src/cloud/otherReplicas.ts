@@ -11,7 +11,6 @@ import * as Queue from "effect/Queue"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import * as SubscriptionRef from "effect/SubscriptionRef"
-import { Database } from "@distri/database/node/Database"
 import { OtherReplicas } from "@distri/database/node/integrity/otherReplicas"
 import { panelOf, type Vote } from "@distri/database/node/pure/Majority"
 import { LogMember, type LogStatus } from "@distri/log/protocol/LogMember"
@@ -19,9 +18,9 @@ import { RaftTransport } from "@distri/log/protocol/RaftTransport"
 import { Unavailable } from "@distri/log/protocol/ReplicatedLog"
 import { NodeTable } from "@distri/rpc/nodes/NodeTable"
 import * as Service from "@distri/rpc/service/Service"
-import type { NodeId } from "@distri/rpc/wire/UpdateInfo"
+import { type NodeId, offers } from "@distri/rpc/wire/UpdateInfo"
 import { layerRaftTransport } from "@distri/features/node/NodeCall"
-import { ReplicaStats } from "@distri/features/monitoring/ReplicaStats"
+import { ReplicaStats } from "@distri/features/monitoring/StatusServices"
 import { isRunning } from "@distri/features/node/runningNodes"
 import { RawDatabase } from "@distri/database/node/RawDatabase"
 
@@ -73,18 +72,8 @@ const copyHandler = Effect.gen(function* () {
   })
 })
 
-const statsHandler = Effect.fnUntraced(function* () {
-  const { integrity } = yield* Database
-  if (integrity === undefined) return null
-  const log = yield* Effect.orElseSucceed((yield* LogMember).local.identity, () => "")
-  const digests = yield* integrity.digests
-  const { advice, ...status } = integrity.status()
-  return { ...status, ...(advice !== undefined && { advice }), log, digests }
-})
-
-export const handlers = Layer.merge(
-  ReplicaStats.toLayer(statsHandler),
-  Layer.unwrap(Effect.map(copyHandler, (handler) => CopyReplica.toLayer(handler)))
+export const handlers = Layer.unwrap(
+  Effect.map(copyHandler, (handler) => CopyReplica.toLayer(handler))
 )
 
 export const layer = (self: NodeId) =>
@@ -95,10 +84,9 @@ const make = Effect.fnUntraced(function* (self: NodeId) {
   const { nodes } = yield* NodeTable
   const { call } = yield* RaftTransport
 
-  /** A node that has just started lists no services yet. */
   const mayAnswer = (node: string) => {
-    const services = SubscriptionRef.getUnsafe(nodes).get(node as NodeId)?.info.services ?? []
-    return node !== self && services.some(({ name }) => name === ReplicaStats._tag)
+    const view = SubscriptionRef.getUnsafe(nodes).get(node as NodeId)
+    return node !== self && view !== undefined && offers(view.info, ReplicaStats)
   }
   const ask = (node: string): Effect.Effect<ReadonlyArray<Vote>> =>
     Effect.zipWith(call(node)(ReplicaStats, undefined), local.identity, (reply, log) =>

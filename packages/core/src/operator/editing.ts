@@ -1,11 +1,8 @@
 /** How the command line and the dashboard write: checked by a node that has the schema, and logged there (DA44, DA45). */
 import * as Effect from "effect/Effect"
-import * as Option from "effect/Option"
-import * as Stream from "effect/Stream"
 import * as Packed from "@distri/store/value/Packed"
 import type { Fields, Value } from "@distri/store/value/Value"
 import type { CallError } from "@distri/rpc/calls/CallError"
-import type { Client } from "../Client.ts"
 import {
   CheckDocuments,
   describeEdit,
@@ -15,18 +12,19 @@ import {
   NoteEdit,
   type ProgramShapes
 } from "@distri/features/admin/EditServices"
-import { withOperator } from "./operatorName.ts"
 import { StatsService } from "@distri/features/monitoring/StatsService"
+import { offers } from "@distri/rpc/wire/UpdateInfo"
+import type { Client } from "../Client.ts"
+import { withOperator } from "./operatorName.ts"
+import { reportsOf } from "./nodeStatus.ts"
 
 /** Whether some node offers the service. That depends on its program, and on the caller's key. */
 export const isOffered = Effect.fnUntraced(function* (
-  { call, nodes }: Client["Service"],
+  client: Client["Service"],
   service: { readonly _tag: string }
 ) {
-  const views = Effect.map(Stream.runHead(nodes), (all) => [...Option.getOrThrow(all).values()])
-  // A node sends the reports of all nodes before its first reply.
-  if ((yield* views).length === 0) yield* call(StatsService, undefined)
-  return (yield* views).some(({ info }) => info.services.some(({ name }) => name === service._tag))
+  if ((yield* reportsOf(client)).length === 0) yield* client.call(StatsService, undefined)
+  return (yield* reportsOf(client)).some((info) => offers(info, service))
 })
 
 /** Undefined if no node offers `service` to this caller. A client key may be admitted to the documents alone. */

@@ -9,7 +9,7 @@ import {
   CreateCollection,
   ReadCollection
 } from "@distri/database/node/DatabaseServices"
-import { StatsService } from "@distri/features/monitoring/PublicServices"
+import { StatsService } from "@distri/features/monitoring/StatsService"
 import { simulated } from "../../../harness/simulated.ts"
 import { address, Base, startClient, startNode } from "../../../harness/cloud.ts"
 import { onEngines } from "../../../harness/tags.ts"

@@ -6,10 +6,10 @@ import * as Latch from "effect/Latch"
 import * as Layer from "effect/Layer"
 import * as Logger from "effect/Logger"
 import * as Metric from "effect/Metric"
-import { Client } from "../../src/Client.ts"
-import { Diagnosis } from "@distri/features/monitoring/Diagnosis"
+import { Diagnosis } from "@distri/features/monitoring/StatusServices"
 import * as Prometheus from "@distri/features/monitoring/Prometheus"
 import { Transport } from "@distri/rpc/transport/Transport"
+import { Client } from "../../src/Client.ts"
 import { simulated } from "../../../harness/simulated.ts"
 import {
   address,

@@ -133,14 +133,22 @@ Keyed.test("[DB72] nodes with a cloud key agree on the schema, and migrate", fun
 test(
   "[LM32] a compute-only node delays a migration only while it runs and lists the collection",
   function* (cloud) {
-    yield* cloud.start(7411, { voter: false })
+    const small = yield* cloud.start(7411, { voter: false })
     const old = yield* cloud.start(7412, { voter: false, collections: [Before] })
     yield* cloud.client.collection(Before).add({ euros: 1 })
     const request = { collection: "prices", force: false }
     const migrate = Stream.runDrain(cloud.client.stream(Migrate, request))
     const { message } = yield* Effect.flip(migrate)
     assert.include(message, "because 127.0.0.1:7412 has another schema;")
-    yield* old.crash
+    yield* Effect.all([old.crash, small.crash])
+    // What a node lists holds only until it restarts.
+    const grown = yield* cloud.start(7411, { voter: false, collections: [Before] })
+    yield* Effect.sleep("4 seconds")
+    assert.include(
+      (yield* Effect.flip(migrate)).message,
+      "because 127.0.0.1:7411 has another schema;"
+    )
+    yield* grown.crash
     yield* Effect.sleep("4 seconds")
     yield* migrate
     assert.equal(yield* outdated(cloud), 0)

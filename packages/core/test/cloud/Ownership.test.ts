@@ -3,20 +3,20 @@ import { assert, describe } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import type { UserOperation } from "@distri/store/command/Command"
 import { Refuse } from "@distri/features/admin/AccessServices"
-import { StatsService } from "@distri/features/monitoring/PublicServices"
+import { StatsService } from "@distri/features/monitoring/StatsService"
 import * as MemoryTransport from "@distri/rpc/transport/MemoryTransport"
 import { simulated } from "../../../harness/simulated.ts"
 import {
   asked,
   clientAs,
   cloudKey,
+  connect,
   keyOf,
   local,
   nothing,
   type Question,
   read
 } from "../../../harness/callers.ts"
-import { connect } from "../../../harness/callers.ts"
 import { Base, startNode } from "../../../harness/cloud.ts"
 import { onPostgres } from "../../../harness/tags.ts"
 

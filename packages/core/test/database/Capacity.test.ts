@@ -1,11 +1,11 @@
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
+import { Diagnosis } from "@distri/features/monitoring/StatusServices"
+import * as Capacity from "@distri/database/node/pure/Capacity"
+import { Load } from "@distri/rpc/base/Load"
 import { Base, startClient } from "../../../harness/cloud.ts"
 import { leaderOf, makeNetwork } from "../../../harness/network.ts"
 import { simulated } from "../../../harness/simulated.ts"
-import { Diagnosis } from "@distri/features/monitoring/Diagnosis"
-import * as Capacity from "@distri/database/node/pure/Capacity"
-import { Load } from "@distri/rpc/base/Load"
 
 const mebibyte = 2 ** 20
 const fixed = { maxBytes: 2 ** 30, maxDocuments: 1_000_000, memory: Infinity }

@@ -1,8 +1,10 @@
 /** Tracks one node from poll to poll: its rates, its history, and whether it is healthy. */
-import type { Diagnosis } from "@distri/features/monitoring/Diagnosis"
-import type { DashboardStats } from "@distri/features/monitoring/PublicServices"
-import type { ReplicaStats } from "@distri/features/monitoring/ReplicaStats"
-import type { StorageStats } from "@distri/features/backup/StorageStats"
+import type {
+  DashboardStats,
+  Diagnosis,
+  ReplicaStats,
+  StorageStats
+} from "@distri/features/monitoring/StatusServices"
 import type { ServiceKind } from "@distri/core/cloud/ServiceKinds"
 import * as Stats from "@distri/features/monitoring/Stats"
 import type { IndexStats } from "@distri/database/protocol/IndexStats"

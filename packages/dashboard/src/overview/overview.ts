@@ -1,6 +1,6 @@
 /** A pure state machine: takes the replies of one poll, and returns all that the page shows. */
 import { groupBy } from "effect/Array"
-import { summarize } from "@distri/features/monitoring/EngineStats"
+import { summarize } from "@distri/features/monitoring/engineHealth"
 import { damagedDigest, leaderOf, type Stats } from "@distri/features/monitoring/Stats"
 import { historyLength, max, sum } from "../page/series.ts"
 import type { CloudEvent, Overview, SlowQueryRow, Verdict, Work } from "../protocol/api.ts"

@@ -1,26 +1,25 @@
 /** Polls the nodes only when a page asks, and at most once per interval for all pages together (DA2). */
+import * as Clock from "effect/Clock"
+import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
+import * as Semaphore from "effect/Semaphore"
 import type { Client } from "@distri/core/Client"
-import { Diagnosis } from "@distri/features/monitoring/Diagnosis"
-import { EngineStats } from "@distri/features/monitoring/EngineStats"
 import {
-  DetailedStats,
   DashboardStats,
-  StatsService
-} from "@distri/features/monitoring/PublicServices"
-import { ReplicaStats } from "@distri/features/monitoring/ReplicaStats"
-import { StorageStats } from "@distri/features/backup/StorageStats"
-import { fetchKinds } from "@distri/core/cloud/ServiceKinds"
+  DetailedStats,
+  Diagnosis,
+  EngineStats,
+  ReplicaStats,
+  StorageStats
+} from "@distri/features/monitoring/StatusServices"
+import { StatsService } from "@distri/features/monitoring/StatsService"
+import { ServiceKinds } from "@distri/core/cloud/ServiceKinds"
 import { IndexStats } from "@distri/database/protocol/IndexStats"
 import { MissingIndexes } from "@distri/database/protocol/MissingIndexes"
 import type { UpdateInfo } from "@distri/rpc/wire/UpdateInfo"
 import { Address } from "@distri/rpc/transport/Address"
-import { hasThreads, ThreadStats } from "@distri/rpc/threads/ThreadStats"
-import * as Clock from "effect/Clock"
-import * as Effect from "effect/Effect"
-import * as Fiber from "effect/Fiber"
-import * as Option from "effect/Option"
-import * as Semaphore from "effect/Semaphore"
-import * as Stream from "effect/Stream"
+import { ThreadStats } from "@distri/rpc/threads/ThreadStats"
+import { fetchStatus, reportsOf } from "@distri/core/operator/nodeStatus"
 import type { Supervisor } from "../protocol/Supervisor.ts"
 import type { Status } from "../protocol/api.ts"
 import type { Reply } from "./nodes.ts"
@@ -85,27 +84,22 @@ const poll = Effect.fnUntraced(function* ({ call, nodes }: Client["Service"]) {
   const orUndefined = Effect.catch(({ message }: Error) =>
     Effect.sync(() => void (error ??= message))
   )
-  const readReports = Effect.map(Stream.runHead(nodes), (views) =>
-    Array.from(Option.getOrThrow(views).values(), ({ info }) => info)
-  )
+  const readReports = reportsOf({ nodes })
   // Any call discovers the nodes, because a node sends all their reports before its first reply.
   if ((yield* readReports).length === 0)
     yield* orUndefined(call(StatsService, undefined, { timeout }))
 
   const fetchStats = (info: UpdateInfo): Effect.Effect<Reply, Error> => {
     const options = { node: Address.make(info.address), timeout } as const
-    const offers = (service: string) => info.services.some(({ name }) => name === service)
     const calls = {
       detailed: call(DetailedStats, undefined, options),
-      kinds: fetchKinds(call, info),
+      kinds: Effect.map(fetchStatus(call, info, ServiceKinds), (kinds) => kinds ?? []),
       extras: call(DashboardStats, undefined, options),
       servers: call(EngineStats, undefined, options),
       replica: call(ReplicaStats, undefined, options),
-      storage: offers(StorageStats._tag)
-        ? call(StorageStats, undefined, options)
-        : Effect.undefined,
-      diagnosis: offers(Diagnosis._tag) ? call(Diagnosis, undefined, options) : Effect.undefined,
-      threadPools: hasThreads(info) ? call(ThreadStats, undefined, options) : Effect.undefined,
+      storage: fetchStatus(call, info, StorageStats),
+      diagnosis: fetchStatus(call, info, Diagnosis),
+      threadPools: fetchStatus(call, info, ThreadStats),
       missingIndexes: call(MissingIndexes, {}, options),
       indexes: call(IndexStats, undefined, options)
     }

@@ -1,9 +1,9 @@
 /** Combines the replies of all nodes into the rows of services, collections and thread pools. */
-import { isBuiltIn } from "@distri/features/monitoring/PublicServices"
-import type { Stats } from "@distri/features/monitoring/Stats"
-import { SummarizeWork } from "@distri/features/admin/WorkflowServices"
 import { groupBy } from "effect/Array"
 import { memoize } from "effect/Function"
+import { isBuiltIn } from "@distri/features/monitoring/StatusServices"
+import type { Stats } from "@distri/features/monitoring/Stats"
+import { SummarizeWork } from "@distri/features/admin/WorkflowServices"
 import { append, max, sum } from "../page/series.ts"
 import type { CollectionRow, Overview, ServiceRow, ThreadPoolRow } from "../protocol/api.ts"
 import type { ErrorCount, Reply, TrackedNode } from "./nodes.ts"

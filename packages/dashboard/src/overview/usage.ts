@@ -1,6 +1,6 @@
 /** Adds up what the nodes report of their heaviest parties. */
-import type { Diagnosis } from "@distri/features/monitoring/Diagnosis"
 import { groupBy } from "effect/Array"
+import type { Diagnosis } from "@distri/features/monitoring/StatusServices"
 import { sum } from "../page/series.ts"
 import type { Usage } from "../protocol/api.ts"
 

@@ -1,7 +1,6 @@
 /** The JSON that the server sends and the page renders. */
 import type { CascadeStatus, MigrationStatus } from "@distri/features/upgrades/DataServices"
-import type { Diagnosis } from "@distri/features/monitoring/Diagnosis"
-import type { StorageStats } from "@distri/features/backup/StorageStats"
+import type { Diagnosis, StorageStats } from "@distri/features/monitoring/StatusServices"
 import type { WorkSummary } from "@distri/features/admin/Work"
 import type { BuildSummary, SlowQuery } from "@distri/database/protocol/IndexStats"
 import type { EngineServers } from "@distri/log/protocol/LogEngine"

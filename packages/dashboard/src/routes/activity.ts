@@ -2,17 +2,16 @@
  * The routes that say what keeps the nodes busy: the heaviest users, and migrations and cascades. They are no part
  * of the status, so that the nodes are asked only while a page shows them (DA28).
  */
-import type { Client } from "@distri/core/Client"
-import { ListCascades, ListMigrations } from "@distri/features/upgrades/DataServices"
-import { Diagnosis } from "@distri/features/monitoring/Diagnosis"
-import type { UpdateInfo } from "@distri/rpc/wire/UpdateInfo"
-import { Address } from "@distri/rpc/transport/Address"
-import type { Route } from "@distri/gateway/Http"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
-import * as Option from "effect/Option"
 import * as Semaphore from "effect/Semaphore"
-import * as Stream from "effect/Stream"
+import type { Client } from "@distri/core/Client"
+import { ListCascades, ListMigrations } from "@distri/features/upgrades/DataServices"
+import { Diagnosis } from "@distri/features/monitoring/StatusServices"
+import { offers, type UpdateInfo } from "@distri/rpc/wire/UpdateInfo"
+import { Address } from "@distri/rpc/transport/Address"
+import type { Route } from "@distri/gateway/Http"
+import { fetchStatus, reportsOf } from "@distri/core/operator/nodeStatus"
 import type { Upkeep } from "../protocol/api.ts"
 import { usageOf } from "../overview/usage.ts"
 
@@ -47,22 +46,12 @@ const sharedRoute = (
   }
 }
 
-const reportsOf = ({ nodes }: Client["Service"]) =>
-  Effect.map(Stream.runHead(nodes), (views) =>
-    Array.from(Option.getOrThrow(views).values(), ({ info }) => info)
-  )
-
-const offers = ({ services }: UpdateInfo, { _tag }: { readonly _tag: string }) =>
-  services.some(({ name }) => name === _tag)
-
 const at = ({ address }: UpdateInfo) =>
   ({ node: Address.make(address), timeout: "1500 millis" }) as const
 
 const readUsage = Effect.fnUntraced(function* (client: Client["Service"]) {
   const diagnose = (info: UpdateInfo) =>
-    offers(info, Diagnosis)
-      ? Effect.orElseSucceed(client.call(Diagnosis, undefined, at(info)), () => undefined)
-      : Effect.undefined
+    Effect.orElseSucceed(fetchStatus(client.call, info, Diagnosis), () => undefined)
   return usageOf(
     yield* Effect.forEach(
       yield* reportsOf(client),

@@ -4,15 +4,15 @@
  * `as` names an account by its id or address, and `user` is the user as JSON, for a program without accounts. A node
  * logs each call with either (DA42, DA43).
  */
+import * as Effect from "effect/Effect"
+import * as Schema from "effect/Schema"
 import type { CallError } from "@distri/rpc/calls/CallError"
 import type { Client } from "@distri/core/Client"
 import { NoteCallAs } from "@distri/features/admin/AccessServices"
 import { borrowUser } from "@distri/core/operator/borrowUser"
-import { isBuiltIn } from "@distri/features/monitoring/PublicServices"
+import { isBuiltIn } from "@distri/features/monitoring/StatusServices"
 import { jsonOf } from "@distri/rpc/codec/json/JsonCodec"
 import { badRequest, bytesType, Problem, queryDecoder, type Route } from "@distri/gateway/Http"
-import * as Effect from "effect/Effect"
-import * as Schema from "effect/Schema"
 import { type Allowed, requireCalls, requireEdits } from "./allowed.ts"
 import { explainAccounts } from "./users.ts"
 

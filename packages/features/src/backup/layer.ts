@@ -16,7 +16,7 @@ import { storageUnderDev, type UnderDev } from "@distri/database/protocol/storag
 import * as History from "./History.ts"
 import { LogTail } from "./pure/LogTail.ts"
 import * as StoredBackups from "./pure/StoredBackups.ts"
-import { StorageStats } from "./StorageStats.ts"
+import { StorageStats } from "../monitoring/StatusServices.ts"
 import * as Backups from "./backups.ts"
 import { type Claim, claim, type Claims, clockKey, RenewalMs, withMark } from "./claim.ts"
 import type { LogHold } from "./logHold.ts"

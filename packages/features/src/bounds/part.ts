@@ -14,7 +14,7 @@ import { lowestAt } from "@distri/database/collection/schema/schemaFields"
 import { ApplyBound, ListBounds } from "./BoundServices.ts"
 import type { NodePart } from "../node/NodePart.ts"
 import { ActionRefused } from "../node/OperatorError.ts"
-import * as Agreement from "../upgrades/agreement.ts"
+import * as Survey from "../node/Survey.ts"
 import { apply } from "./apply.ts"
 import { keepTrimmed } from "./trimmer.ts"
 
@@ -36,15 +36,13 @@ const start = Effect.fnUntraced(function* (bounded: ReadonlyArray<Any>, node: st
   const { guard } = yield* Halt
   const runners = { host, mutations: yield* LocalMutations.make, queries: yield* LocalQueries.make }
   for (const task of keepTrimmed(runners, bounded)) yield* Effect.forkScoped(guard(task))
-  const findDissent = yield* Agreement.make(node, {
-    noun: "bound or none",
-    agrees: (call, definition) =>
-      Effect.map(call(ListBounds, undefined), (all) =>
-        all.some(
-          (it) => it.collection === definition.collection && it.declared === declaredBy(definition)
-        )
-      )
-  })
+  const findDissent = yield* Survey.makeFindDissent(
+    node,
+    "bound or none",
+    (call) => call(ListBounds, undefined),
+    ({ collection, declared }, definition) =>
+      collection === definition.collection && declared === declaredBy(definition)
+  )
   const statusOf = (definition: Any) => {
     const bound = Bounds.inForce(host.current(), definition)
     const inForce = bound ? Bounds.describeBound(bound) : null

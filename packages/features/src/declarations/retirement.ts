@@ -6,7 +6,8 @@ import type { Any } from "@distri/database/collection/schema/Definition"
 import { isLogFault } from "@distri/log/leaderTask"
 import { ReplicatedLog } from "@distri/log/protocol/ReplicatedLog"
 import { ListDeclarations } from "./DeclarationServices.ts"
-import * as RunningNodes from "../node/runningNodes.ts"
+import { makeMayMissNodes } from "../node/runningNodes.ts"
+import * as Survey from "../node/Survey.ts"
 import {
   identify,
   isAdmitted,
@@ -28,9 +29,12 @@ export const make = Effect.fnUntraced(function* (
   const ownIds = definitions.map((each) => identify(host, each).id)
   const hasDecided = Latch.makeUnsafe()
   const { leads } = yield* ReplicatedLog
-  const mayMissNodes = yield* RunningNodes.makeMayMissNodes(host, false)
-  const survey = yield* RunningNodes.makeSurvey(host.node, (call) =>
-    RunningNodes.ifNotOffered(call(ListDeclarations, undefined), [unrecordedId])
+  const mayMissNodes = yield* makeMayMissNodes(host, false)
+  const survey = yield* Survey.make(
+    host.node,
+    "writers",
+    (call) => call(ListDeclarations, undefined),
+    [unrecordedId]
   )
   const isInTransition = (definition: Any) =>
     !isAdmitted(host, definition) ||
@@ -87,7 +91,7 @@ export const make = Effect.fnUntraced(function* (
     return isComplete && absentSinceMs.size === 0
   })
 
-  return { hasDecided, watch: watchNodes(decide, hasDecided) }
+  return { hasDecided, watch: Survey.keepDeciding(decide, hasDecided, [500]) }
 })
 
 /** If only the record changes, a node that the survey has missed just records its release again. */
@@ -95,20 +99,6 @@ const wouldLose = (node: Release.Node, state: State, definition: Any, absent: Ar
   absent.length > 0 &&
   (releasesIn(state, definition).some(({ id, isPaused }) => isPaused && absent.includes(id)) ||
     Release.wouldChange(node, state, definition, absent))
-
-const watchNodes = Effect.fnUntraced(function* <E, R>(
-  decide: Effect.Effect<boolean, E, R>,
-  hasDecided: Latch.Latch
-) {
-  const hasChanged = Latch.makeUnsafe()
-  yield* RunningNodes.onChange(hasChanged)
-  for (;;) {
-    hasChanged.closeUnsafe()
-    const isSettled = yield* Effect.orElseSucceed(decide, () => false)
-    if (isSettled) hasDecided.openUnsafe()
-    yield* isSettled ? hasChanged.await : Effect.timeoutOption(hasChanged.await, "500 millis")
-  }
-})
 
 const logKept =
   ({ collection }: Any) =>

@@ -1,4 +1,4 @@
-// Apart from the other `PublicServices.ts`, which a page need not download.
+// Apart from `StatusServices.ts`, which a page need not download.
 import * as Service from "@distri/rpc/service/Service"
 import { Stats } from "./Stats.ts"
 

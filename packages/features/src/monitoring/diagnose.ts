@@ -6,7 +6,7 @@ import { monotonicMs } from "@distri/rpc/base/monotonicMs"
 import type { Usage } from "@distri/rpc/admission/pure/TimeAccount"
 import { CurrentRequest } from "@distri/rpc/request/RequestContext"
 import { CurrentStart, describeStep } from "@distri/rpc/base/StartProgress"
-import type { Diagnosis } from "./Diagnosis.ts"
+import type { Diagnosis } from "./StatusServices.ts"
 import { stallMinMs } from "./pure/Stall.ts"
 import type { Stalls } from "./stalls.ts"
 

@@ -2,7 +2,7 @@
 import { memoize } from "effect/Function"
 import * as Schema from "effect/Schema"
 import * as Service from "@distri/rpc/service/Service"
-import type { UpdateInfo } from "@distri/rpc/wire/UpdateInfo"
+import { offers, type UpdateInfo } from "@distri/rpc/wire/UpdateInfo"
 import { requireNodeOrCloudKey } from "@distri/rpc/request/Access"
 
 /**
@@ -15,6 +15,4 @@ export class ComputeOnly extends Service.make("distri/ComputeOnly", {
   success: Schema.Array(Schema.String)
 }) {}
 
-export const isComputeOnly = memoize(({ services }: UpdateInfo): boolean =>
-  services.some(({ name }) => name === ComputeOnly._tag)
-)
+export const isComputeOnly = memoize((info: UpdateInfo): boolean => offers(info, ComputeOnly))

@@ -1,33 +1,15 @@
-/** Follows the running nodes, for the decisions that depend on what they declare (TG9, DB21). */
+/** Tells which nodes run, and whether this node has met them all yet. */
 import * as Effect from "effect/Effect"
-import type * as Latch from "effect/Latch"
-import * as Stream from "effect/Stream"
 import * as SubscriptionRef from "effect/SubscriptionRef"
 import * as Clock from "effect/Clock"
 import type { Host } from "@distri/functions/Host"
 import { LogMember } from "@distri/log/protocol/LogMember"
-import { ConnectionPool } from "@distri/rpc/nodes/ConnectionPool"
 import { NodeTable, type NodeView } from "@distri/rpc/nodes/NodeTable"
-import type { NodeId, UpdateInfo } from "@distri/rpc/wire/UpdateInfo"
-import { callNode } from "./NodeCall.ts"
+import type { NodeId } from "@distri/rpc/wire/UpdateInfo"
 
 /** A node that drains still writes. */
-const mayWrite = ({ info, status }: NodeView) => status !== "down" && info.state !== "stopped"
-
-/** Opens the latch now, and whenever a node comes, goes or changes its state. */
-export const onChange = Effect.fnUntraced(function* (hasChanged: Latch.Latch) {
-  yield* SubscriptionRef.changes((yield* NodeTable).nodes).pipe(
-    Stream.map((views) =>
-      [...views.values()]
-        .filter(mayWrite)
-        .map(({ info, status }) => `${info.node} ${info.incarnation} ${info.state} ${status}`)
-        .join()
-    ),
-    Stream.changes,
-    Stream.runForEach(() => hasChanged.open),
-    Effect.forkScoped
-  )
-})
+export const mayWrite = ({ info, status }: NodeView) =>
+  status !== "down" && info.state !== "stopped"
 
 /** A node that has just started may not have met all others yet. `isNew`: it need only meet the members of the log. */
 export const makeMayMissNodes = Effect.fnUntraced(function* (host: Host, isNew: boolean) {
@@ -43,40 +25,6 @@ export const makeMayMissNodes = Effect.fnUntraced(function* (host: Host, isNew: 
       (!isNew && isUnsure()) ||
       (host.elapsedMs() - startMs < meetingMs && [...voters, ...learners].some(isUnmet))
   )
-})
-
-/** For a service that a node may lack. */
-export const ifNotOffered = <A, E extends object>(call: Effect.Effect<A, E>, reply: A) =>
-  call.pipe(
-    Effect.catch((error) =>
-      "isNotOffered" in error && error.isNotOffered === true
-        ? Effect.succeed(reply)
-        : Effect.fail(error)
-    )
-  )
-
-/** Makes an effect that asks each other running node. `reply` is undefined if that node does not answer. */
-export const makeSurvey = Effect.fnUntraced(function* <A, E>(
-  self: string,
-  ask: (call: ReturnType<typeof callNode>, info: UpdateInfo) => Effect.Effect<A, E>
-) {
-  const [{ nodes }, pool] = [yield* NodeTable, yield* ConnectionPool]
-  const voiceOf = ({ info, status }: NodeView) => {
-    const isLeaving = info.state === "draining"
-    return ask(callNode(pool.connectToNode(info.node)), info).pipe(
-      Effect.timeout(isLeaving || status !== "up" ? "1 second" : "5 seconds"),
-      Effect.orElseSucceed(() => undefined),
-      Effect.map((reply) => ({ node: info.node, isLeaving, reply }))
-    )
-  }
-  return Effect.gen(function* () {
-    const views = [...SubscriptionRef.getUnsafe(nodes).values()]
-    const others = views.filter((view) => view.info.node !== self && mayWrite(view))
-    const voices = yield* Effect.forEach(others, voiceOf, { concurrency: "unbounded" })
-    // A node may exit without a further word, and is taken for down only much later.
-    const isComplete = voices.every(({ isLeaving, reply }) => !isLeaving && reply !== undefined)
-    return { voices, isComplete }
-  })
 })
 
 /** Longer than the lease of a lost leader, or the backoff of a dial, and then a look for the leader. */

@@ -19,7 +19,7 @@ import { isStoredFile } from "@distri/database/protocol/StoredFile"
 import { builtInName, mapChildren } from "@distri/rpc/base/effectInternals"
 import type { NodePart } from "../node/NodePart.ts"
 import { ListTriggers } from "./TriggerServices.ts"
-import * as Survey from "./survey.ts"
+import { makeSurvey } from "./records.ts"
 
 export const partsFor = (triggers: Triggers, node: string): Array<NodePart> => {
   if (triggers.all.length === 0) return []
@@ -29,7 +29,7 @@ export const partsFor = (triggers: Triggers, node: string): Array<NodePart> => {
 }
 
 const start = Effect.fnUntraced(function* (triggers: Triggers, node: string) {
-  const [host, survey] = [yield* Host.make(node), yield* Survey.make(node, triggers)]
+  const [host, survey] = [yield* Host.make(node), yield* makeSurvey(node, triggers)]
   return ListTriggers.toLayer(
     Effect.fnUntraced(function* ({ asksOthers }) {
       if (asksOthers) yield* Effect.ignore(host.latest)

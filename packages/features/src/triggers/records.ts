@@ -15,9 +15,10 @@ import { changeOf, isAlike, type Voice } from "@distri/database/node/pure/Trigge
 import * as Host from "@distri/functions/Host"
 import type { NodeId } from "@distri/rpc/wire/UpdateInfo"
 import { CurrentStart } from "@distri/rpc/base/StartProgress"
-import { meetingMs } from "../node/runningNodes.ts"
-import * as RunningNodes from "../node/runningNodes.ts"
-import * as Survey from "./survey.ts"
+import type { Triggers } from "@distri/database/node/triggers/triggers"
+import { makeMayMissNodes, meetingMs } from "../node/runningNodes.ts"
+import * as Survey from "../node/Survey.ts"
+import { ListTriggers } from "./TriggerServices.ts"
 
 const { inForce, quote, recordsIn, withRecord } = Records
 
@@ -64,11 +65,10 @@ const watch = Effect.fnUntraced(function* (
   })
   /** The collections that may have had a write without this node's triggers. */
   const unseen = new Set(triggers.sources.filter((id) => hasDocuments(host.current(), id)))
-  const survey = yield* Survey.make(node, triggers)
+  const survey = yield* makeSurvey(node, triggers)
   // A new cloud need not wait for compute-only nodes. One that it misses only has to redirect.
   const isNew = !host.isExternal && recordsIn(host.current()) === undefined && unseen.size === 0
-  const mayMissNodes = yield* RunningNodes.makeMayMissNodes(host, isNew)
-  yield* RunningNodes.onChange(hasChanged)
+  const mayMissNodes = yield* makeMayMissNodes(host, isNew)
   let said: ReadonlyArray<string> = []
   const report = makeReport(host, unseen)
   /** Returns whether only a change can lead to another decision. */
@@ -93,14 +93,32 @@ const watch = Effect.fnUntraced(function* (
     said = warnings
     return isComplete
   })
-  for (let pauseMs = 250; ;) {
-    hasChanged.closeUnsafe()
-    const isSettled = yield* Effect.orElseSucceed(decide, () => false)
-    yield* report
-    if (isSettled) hasDecided.openUnsafe()
-    yield* isSettled ? hasChanged.await : Effect.timeoutOption(hasChanged.await, pauseMs)
-    pauseMs = isSettled ? 250 : Math.min(2 * pauseMs, 1000)
-  }
+  const decideAndReport = Effect.tap(
+    Effect.orElseSucceed(decide, () => false),
+    report
+  )
+  yield* Survey.keepDeciding(decideAndReport, hasDecided, [250, 500, 1000], hasChanged)
+})
+
+/** Makes an effect that asks the other nodes which triggers they declare. */
+export const makeSurvey = Effect.fnUntraced(function* (self: string, triggers: Triggers) {
+  const survey = yield* Survey.make(self, "writers", (call) =>
+    call(ListTriggers, { asksOthers: false })
+  )
+  return Effect.map(survey, ({ isComplete, voices }) => ({
+    isComplete,
+    collections: voices.flatMap(({ reply = [] }) => reply.map(({ collection }) => collection)),
+    voicesOn: (collection: string): Array<Voice> => [
+      { node: self, declared: triggers.declaredFor(collection) },
+      ...voices
+        .filter(({ hasSayIn }) => hasSayIn(collection))
+        .map(({ isLeaving, node, reply }) => ({
+          node,
+          isLeaving,
+          declared: reply?.filter((each) => each.collection === collection && each.isDeclared)
+        }))
+    ]
+  }))
 })
 
 const hasDocuments = ({ collections }: State, id: string) => {

@@ -14,16 +14,27 @@ import * as Tree from "@distri/store/tree/Tree"
 import type * as Collection from "@distri/database/collection/Collection"
 import type { Census } from "@distri/database/node/upgrades/census"
 import { leaderTask, type Stepped } from "@distri/log/leaderTask"
-import type { FindDissent } from "./agreement.ts"
 import { findObstacle } from "./obstacles.ts"
 import * as Rewriting from "./rewriting.ts"
+import * as Survey from "../node/Survey.ts"
+import { ListMigrations } from "./DataServices.ts"
+import { fingerprintOf } from "../declarations/records.ts"
 
 export interface Migrator extends Rewriting.Rewriter {
-  readonly findDissent: FindDissent
+  readonly findDissent: Survey.FindDissent
   readonly delayMs: number
   /** By collection: when this node will migrate it, by `host.elapsedMs`. */
   readonly dueMs: Map<string, number>
 }
+
+/** A node with another schema would misread a migrated document. */
+export const makeFindDissent = (self: string) =>
+  Survey.makeFindDissent(
+    self,
+    "schema",
+    (call) => call(ListMigrations, { count: false }),
+    ({ fingerprint }, definition) => fingerprint === fingerprintOf(definition)
+  )
 
 interface Migration extends Migrator {
   readonly definition: Collection.Any

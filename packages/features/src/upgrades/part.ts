@@ -22,10 +22,9 @@ import { restoreServices } from "../admin/RestoreServices.ts"
 import { type NodePart, provided } from "../node/NodePart.ts"
 import { identify } from "../declarations/records.ts"
 import { commitWithTriggers } from "../triggers/cascades.ts"
-import * as Agreement from "./agreement.ts"
 import * as Edits from "../admin/data/edits.ts"
 import * as Handlers from "./handlers.ts"
-import { keepMigrated, type Migrator } from "./migrator.ts"
+import { keepMigrated, makeFindDissent, type Migrator } from "./migrator.ts"
 import { expireMoved } from "./movedExpiry.ts"
 
 interface Options {
@@ -85,7 +84,7 @@ const start = Effect.fnUntraced(function* (
     runner: yield* Effect.cached(
       Effect.uninterruptible(Effect.setContext(LocalMutations.make, host.context as never))
     ),
-    findDissent: yield* Agreement.make(node),
+    findDissent: yield* makeFindDissent(node),
     delayMs: migrateAfter === false ? Infinity : millisOf(migrateAfter),
     dueMs: new Map()
   }

@@ -1,9 +1,9 @@
 /** Damages the replicas of real processes under writes: `pnpm check repair`. */
-import type { Address } from "@distri/core"
-import { ReplicaStats } from "@distri/features/monitoring/ReplicaStats"
-import { CountDocuments, ReadCollection } from "@distri/database/node/DatabaseServices"
 import { Effect, Schedule } from "effect"
 import assert from "node:assert/strict"
+import type { Address } from "@distri/core"
+import { ReplicaStats } from "@distri/features/monitoring/StatusServices"
+import { CountDocuments, ReadCollection } from "@distri/database/node/DatabaseServices"
 import { parsed, wholeOf } from "../../../harness/commandLine.ts"
 import { type Damage as Kind, Tasks, victim } from "../../../harness/damage.ts"
 import { runCheck, say, whole } from "../../../harness/verdict.ts"

@@ -1,12 +1,12 @@
 /** Starts, stops and inspects the nodes of a torture run, by name. */
-import type { Client } from "@distri/core/Client"
-import type { Stats } from "@distri/features/monitoring/Stats"
-import { StatsService } from "@distri/features/monitoring/PublicServices"
-import type { Address } from "@distri/rpc/transport/Address"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Scope from "effect/Scope"
 import * as fs from "node:fs"
+import type { Client } from "@distri/core/Client"
+import type { Stats } from "@distri/features/monitoring/Stats"
+import { StatsService } from "@distri/features/monitoring/StatsService"
+import type { Address } from "@distri/rpc/transport/Address"
 import * as Hang from "../../../harness/hang.ts"
 import * as NodeProcess from "./NodeProcess.ts"
 

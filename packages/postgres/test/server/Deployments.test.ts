@@ -1,13 +1,13 @@
 /** TLS, a pooler, standbys and a failover, with real programs. */
 // @module-tag long
-import { EngineStats } from "@distri/features/monitoring/EngineStats"
 import { assert } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Redacted from "effect/Redacted"
-import * as Prometheus from "@distri/features/monitoring/Prometheus"
 import { execFileSync } from "node:child_process"
 import * as fs from "node:fs"
+import { EngineStats } from "@distri/features/monitoring/StatusServices"
+import * as Prometheus from "@distri/features/monitoring/Prometheus"
 import { commands } from "../../../cli/test/inProcess.ts"
 import * as FreePorts from "../../../harness/FreePorts.ts"
 import * as Postgres from "../../../harness/postgres/Postgres.ts"

@@ -126,6 +126,12 @@ export const CollectionInfo = Schema.Struct({
 /** @category models */
 export type CollectionInfo = typeof CollectionInfo.Type
 
+/** Whether a report lists the service. A node that has just started lists none. @category predicates */
+export const offers = (
+  { services }: Pick<UpdateInfo, "services">,
+  { _tag }: { readonly _tag: string }
+): boolean => services.some(({ name }) => name === _tag)
+
 const jsonBytesOf = (value: unknown) => new TextEncoder().encode(JSON.stringify(value)).length
 
 interface Lists {

@@ -1,14 +1,14 @@
 /** A cloud with too many nodes for each to talk to every other. */
 // @module-tag long
 import { assert, it } from "@effect/vitest"
-import { Client } from "@distri/core/Client"
-import { CloudNode } from "@distri/core/CloudNode"
-import { StatsService } from "@distri/features/monitoring/PublicServices"
-import { Transport } from "@distri/rpc/transport/Transport"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Stream from "effect/Stream"
+import { Client } from "@distri/core/Client"
+import { CloudNode } from "@distri/core/CloudNode"
+import { StatsService } from "@distri/features/monitoring/StatsService"
+import { Transport } from "@distri/rpc/transport/Transport"
 import * as Sim from "../../src/Sim.ts"
 
 it.effect("[LI21] [LI22] replicas know of each other through the leader, and the next one", () =>

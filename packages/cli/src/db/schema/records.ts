@@ -1,4 +1,7 @@
 /** Fetches the schema for an import, applies it to the file's records, and reports what does not match it. */
+import * as Effect from "effect/Effect"
+import * as Equal from "effect/Equal"
+import * as Stream from "effect/Stream"
 import { Address, Client } from "@distri/core"
 import { ifAvailable } from "@distri/core/operator/editing"
 import { similarName } from "@distri/rpc/base/similarName"
@@ -7,9 +10,7 @@ import {
   type StoredType,
   type StoredTypes
 } from "@distri/features/admin/StoredTypes"
-import * as Effect from "effect/Effect"
-import * as Equal from "effect/Equal"
-import * as Stream from "effect/Stream"
+import { offers } from "@distri/rpc/wire/UpdateInfo"
 import { AddressFlag, clientLayer, discover, discoverViews } from "../../terminal/Connection.ts"
 import type { LocatedDocument } from "../../formats/jsonRecords.ts"
 import { note, plural } from "../../terminal/Output.ts"
@@ -51,8 +52,7 @@ export const requireSameUpgrades = Effect.fnUntraced(function* (
 ) {
   const { call } = yield* Client
   const nodes = (yield* discoverViews).filter(
-    ({ info, status }) =>
-      status === "up" && info.services.some(({ name }) => name === DescribeDocuments._tag)
+    ({ info, status }) => status === "up" && offers(info, DescribeDocuments)
   )
   const describeAt = ({ info }: (typeof nodes)[number]) =>
     Effect.orElseSucceed(

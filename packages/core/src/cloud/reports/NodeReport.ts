@@ -1,39 +1,17 @@
-/**
- * Tracks a node's state, and builds its report (`UpdateInfo`) and its `Stats`.
- *
- * Handlers are built before the `Server` that counts requests, so the Stats handler gets its data through a
- * `Deferred` (`StatsSource`), which is completed at startup.
- */
+/** Tracks a node's state, and builds its report (`UpdateInfo`) and its `Stats`. */
 import * as Clock from "effect/Clock"
-import * as Context from "effect/Context"
-import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
-import * as Layer from "effect/Layer"
 import * as Ref from "effect/Ref"
-import * as Hold from "@distri/store/apply/hold"
 import { Database } from "@distri/database/node/Database"
 import { LogMember, type LogStatus } from "@distri/log/protocol/LogMember"
 import { ReplicatedLog } from "@distri/log/protocol/ReplicatedLog"
 import { monotonicMs } from "@distri/rpc/base/monotonicMs"
 import { protocol, release } from "@distri/rpc/wire/Handshake"
-import { PeerIdentity as CallerIdentity } from "@distri/rpc/request/Access"
-import { maySeeCollections } from "@distri/database/node/DatabaseServices"
-import { IndexStats } from "@distri/database/protocol/IndexStats"
-import { MissingIndexes } from "@distri/database/protocol/MissingIndexes"
-import {
-  DetailedStats,
-  DashboardStats,
-  StatsService
-} from "@distri/features/monitoring/PublicServices"
 import { Server } from "@distri/rpc/server/Server"
 import type { Address } from "@distri/rpc/transport/Address"
 import { Load } from "@distri/rpc/base/Load"
 import type { NodeTable } from "@distri/rpc/nodes/NodeTable"
-import { Diagnosis } from "@distri/features/monitoring/Diagnosis"
-import { EngineStats } from "@distri/features/monitoring/EngineStats"
-import { loadChanged } from "./pure/UpdateSchedule.ts"
-import { damagedDigest, type Detailed, Stats } from "@distri/features/monitoring/Stats"
-import { SummarizeWork } from "@distri/features/admin/WorkflowServices"
+import { damagedDigest, Stats } from "@distri/features/monitoring/Stats"
 import {
   Incarnation,
   type LoadInfo,
@@ -41,125 +19,9 @@ import {
   type NodeState,
   UpdateInfo
 } from "@distri/rpc/wire/UpdateInfo"
-import { CurrentRequest } from "@distri/rpc/request/RequestContext"
+import { loadChanged } from "./pure/UpdateSchedule.ts"
 
-/**
- * Supplies the Stats handler with its data, once the node is assembled.
- *
- * @category services
- */
-export class StatsSource extends Context.Service<StatsSource, Deferred.Deferred<StatsReaders>>()(
-  "@distri/core/cloud/StatsSource"
-) {
-  static readonly layer = Layer.effect(StatsSource, Deferred.make<StatsReaders>())
-}
-
-interface StatsReaders {
-  readonly server: Server["Service"]
-  readonly detailedStats: Effect.Effect<Detailed>
-  readonly diagnose: Effect.Effect<typeof Diagnosis.successSchema.Type>
-}
-
-/**
- * Here an anonymous caller is always local: a node that authenticates callers rejects anonymous Stats calls,
- * and a node that does not authenticate listens on loopback only.
- */
-const currentCaller = Effect.zipWith(
-  CallerIdentity,
-  CurrentRequest,
-  (identity, { isOperator }) => ({
-    identity,
-    isOperator: isOperator === true,
-    isLocal: identity._tag === "Anonymous"
-  })
-)
-
-const readers = Effect.flatMap(StatsSource, Deferred.await)
-const readDetailedStats = Effect.flatMap(readers, ({ detailedStats }) => detailedStats)
-
-/**
- * The handlers of Stats, DetailedStats, DashboardStats, Diagnosis, EngineStats, IndexStats and MissingIndexes.
- *
- * @category layers
- */
-export const layerStats = Layer.mergeAll(
-  StatsService.toLayer(() => Effect.map(readDetailedStats, ({ stats }) => stats)),
-  DetailedStats.toLayer(() => readDetailedStats),
-  DashboardStats.toLayer(
-    Effect.fnUntraced(function* () {
-      const [{ server }, caller, { host }] = [yield* readers, yield* currentCaller, yield* Database]
-      const title = host && (Hold.find(host.current())?.document["title"] as string | undefined)
-      return {
-        errors: server.errorCounts(),
-        maySeeWork: server.mayCall(SummarizeWork._tag, caller),
-        ...(title && { heldFor: maySeeCollections(server.mayCall, caller) ? title : "PostgreSQL" })
-      }
-    })
-  ),
-  Diagnosis.toLayer(() => Effect.flatMap(readers, ({ diagnose }) => diagnose)),
-  EngineStats.toLayer(
-    Effect.fnUntraced(function* () {
-      const { mayCall } = (yield* readers).server
-      const { servers } = yield* LogMember
-      return servers !== undefined && maySeeCollections(mayCall, yield* currentCaller)
-        ? servers()
-        : null
-    })
-  ),
-  MissingIndexes.toLayer(
-    Effect.fnUntraced(function* ({ declared }) {
-      const { mayCall } = (yield* readers).server
-      const { missingIndexes } = yield* Database
-      if (!missingIndexes || !maySeeCollections(mayCall, yield* currentCaller)) return []
-      return declared ? yield* missingIndexes.report(declared) : missingIndexes.confirmed()
-    })
-  ),
-  IndexStats.toLayer(
-    Effect.fnUntraced(function* () {
-      const { mayCall } = (yield* readers).server
-      if (!maySeeCollections(mayCall, yield* currentCaller)) return { slowQueries: [], builds: [] }
-      const { documents, slowQueries } = yield* Database
-      // A local read fails only while the replica is damaged.
-      const builds = yield* Effect.orElseSucceed(
-        documents.builds({ consistency: "local" }),
-        () => []
-      )
-      return {
-        slowQueries: slowQueries?.list() ?? [],
-        builds: builds.map(({ failure, ...status }) => ({
-          ...status,
-          ...(failure !== undefined && { failure: failure.message })
-        }))
-      }
-    })
-  )
-)
-
-/** Returns what the Stats handlers reply to the current caller. @category combinators */
-export const detailedStats = (
-  server: Server["Service"],
-  report: NodeReport,
-  cluster: string
-): Effect.Effect<Detailed> =>
-  Effect.map(statsForCaller(server, report.stats), (stats) => ({
-    stats,
-    cluster,
-    overloaded: { ...server.requestStats().counters.overloaded },
-    latencies: server.recentLatencies()
-  }))
-
-/**
- * Removes the collections from `stats` unless the current caller may use the database.
- *
- * @category combinators
- */
-export const statsForCaller = (
-  { mayCall }: Pick<Server["Service"], "mayCall">,
-  stats: Effect.Effect<Stats>
-): Effect.Effect<Stats> =>
-  Effect.zipWith(stats, currentCaller, (all, caller) =>
-    maySeeCollections(mayCall, caller) ? all : new Stats({ ...all, collections: [] })
-  )
+export { detailedStats, layerStats, StatsSource } from "./statusHandlers.ts"
 
 /**
  * Records a report received from the node `from`. Drops the report if it describes another node.

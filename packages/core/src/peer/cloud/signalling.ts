@@ -13,13 +13,14 @@ import { NodeTable, type NodeView } from "@distri/rpc/nodes/NodeTable"
 import { redirect } from "@distri/rpc/request/RequestContext"
 import type { Payload } from "@distri/rpc/service/Service"
 import * as Address from "@distri/rpc/transport/Address"
+import { offers } from "@distri/rpc/wire/UpdateInfo"
 import { type AnswerPeer, ConnectPeer } from "../Protocol.ts"
 import {
   currentPeer,
   Directory,
-  orUndefined,
   expiresIn,
-  handleDatabaseErrors
+  handleDatabaseErrors,
+  orUndefined
 } from "./Directory.ts"
 import { getPeer } from "./enrolment.ts"
 
@@ -106,7 +107,7 @@ const chooseRelay = Effect.fnUntraced(function* (failedRelay: Address.Address | 
     info.address === failedRelay ? 2 : info.role === "leader" ? 1 : 0
   const best = (yield* Random.shuffle(nodeViews.values()))
     .filter(({ info, status }) => status === "up" && info.state === "ready")
-    .filter(({ info }) => info.services.some(({ name }) => name === ConnectPeer._tag))
+    .filter(({ info }) => offers(info, ConnectPeer))
     .toSorted((one, other) => rankOf(one) - rankOf(other))
     .map(({ info }) => info.address)
     .find(Address.is)

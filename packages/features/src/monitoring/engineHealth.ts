@@ -1,18 +1,5 @@
-/** Defines the service that reports the servers of an engine, and says what its reply means for writes. */
-import * as Schema from "effect/Schema"
-import { EngineServers } from "@distri/log/protocol/LogEngine"
-import * as Service from "@distri/rpc/service/Service"
-
-/**
- * The servers as one node sees them. Null if its engine reports none, or if the caller may not use the database.
- *
- * @category services
- */
-export class EngineStats extends Service.make("distri/EngineStats", {
-  success: Schema.NullOr(EngineServers),
-  repeat: "read",
-  always: true
-}) {}
+/** Says what the replies to `EngineStats` mean for writes. */
+import type { EngineServers } from "@distri/log/protocol/LogEngine"
 
 /** The synchronous standbys beyond those that a write needs. Negative if writes have stopped. @category getters */
 export const faultToleranceOf = ({ problem, standbys, standbysNeeded }: EngineServers): number =>
