@@ -88,3 +88,10 @@ export const pageCategories: Readonly<Record<string, string>> = {
   errors: "Errors",
   protocols: "Built-in services"
 }
+
+/** Modules that only hold the types of one of the `pageNames`. */
+export const pagesOfModules: Readonly<Record<string, string>> = {
+  CallOptions: "Client",
+  ClientMembers: "Client",
+  CloudNodeOptions: "CloudNode"
+}

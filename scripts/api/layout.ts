@@ -1,4 +1,5 @@
 /** Decides on which page of the API reference each name stands. */
+import { basename } from "node:path"
 import {
   type Declaration,
   type Export,
@@ -7,7 +8,14 @@ import {
   referencesOf
 } from "../declarations.ts"
 import { entryPoints } from "../entryPoints.ts"
-import { large, opaqueNames, pageCategories, pageNames, purposes } from "./contents.ts"
+import {
+  large,
+  opaqueNames,
+  pageCategories,
+  pageNames,
+  pagesOfModules,
+  purposes
+} from "./contents.ts"
 import { markdownOf, splitStatics } from "./text.ts"
 
 export interface Page {
@@ -100,6 +108,7 @@ const placeEntryPoint = (specifier: string, exports: ReadonlyMap<string, Export>
     const category = /@category (\w+)/.exec(target.comment)?.[1] ?? ""
     return (
       pageNames.find((first) => exports.get(first)!.file === target.file) ??
+      pagesOfModules[basename(target.file, ".d.ts")] ??
       pageCategories[category]
     )
   }

@@ -118,12 +118,7 @@ const keepFinished = "7 days"
 const migrateAfter = "10 minutes"
 
 /** Its gateway may have users that its services do not name. */
-const denying = NodePart.layer("app", {
-  services: [],
-  collections: [],
-  hasUsers: true,
-  handlers: Layer.empty
-})
+const denying = NodePart.layer("app", { hasUsers: true })
 
 const nodeLayer = (
   given: Options,

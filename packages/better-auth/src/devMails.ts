@@ -4,7 +4,7 @@
  * They are documents, so every node has them, also after a reload. They are encrypted and expire, because the data of
  * development may be copied elsewhere.
  */
-import type { SentMail } from "@distri/features/admin/UserServices"
+import type { SentMail } from "@distri/features/admin/services/UserServices"
 import * as Collection from "@distri/database/collection/Collection"
 import { Database } from "@distri/database/node/Database"
 import { rawOf } from "@distri/database/node/RawDatabase"

@@ -10,7 +10,7 @@ import {
   type ListUsers,
   type UserDetails,
   type UserSummary
-} from "@distri/features/admin/UserServices"
+} from "@distri/features/admin/services/UserServices"
 import type { Documents } from "@distri/database/protocol/Documents"
 import type * as Service from "@distri/rpc/service/Service"
 import type { Fields } from "@distri/store/value/Value"

@@ -1,7 +1,7 @@
 /** Runs better-auth on a node, and serves the gateways. */
 import * as NodePart from "@distri/features/node/NodePart"
 import { Simulator } from "@distri/core/cloud/Simulator"
-import { UserServices } from "@distri/features/admin/UserServices"
+import { UserServices } from "@distri/features/admin/services/UserServices"
 import { Database } from "@distri/database/node/Database"
 import { addressHeader } from "@distri/rpc/service/Limit"
 import * as WriteHold from "@distri/database/node/replica/writeHold"

@@ -7,7 +7,7 @@ import {
   type StreamError,
   User
 } from "@distri/core"
-import { NoteCallAs } from "@distri/features/admin/AccessServices"
+import { NoteCallAs } from "@distri/features/admin/services/AccessServices"
 import { borrowUser } from "@distri/core/operator/borrowUser"
 import { decodeUtf8, jsonOf } from "@distri/rpc/codec/json/JsonCodec"
 import { streamKindOf } from "@distri/rpc/codec/values/Parts"

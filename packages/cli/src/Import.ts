@@ -5,7 +5,7 @@
  * collection untouched (CM5). A pipe is copied to a temporary file first.
  */
 import { bulkLoad, type LoadOptions } from "@distri/core"
-import type { StoredTypes } from "@distri/features/admin/StoredTypes"
+import type { StoredTypes } from "@distri/features/admin/services/StoredTypes"
 import { Refusal } from "@distri/store/command/Refusal"
 import * as Validate from "@distri/store/command/validate"
 import { isObject } from "@distri/store/value/Compare"

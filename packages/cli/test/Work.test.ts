@@ -1,6 +1,6 @@
 /** `distri workflows` and `queues`, against a node whose answers the test gives. */
 import { ActionRefused, type Work, WorkNotFound } from "@distri/core"
-import { type Handlers, serve } from "@distri/features/admin/WorkflowServices"
+import { type Handlers, serve } from "@distri/features/admin/services/WorkflowServices"
 import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import { long } from "../../harness/tags.ts"

@@ -1,6 +1,6 @@
 /** Pauses and holds of queues and groups, and what operators see of them. */
 import { Client, SteerJobs } from "@distri/core"
-import { FindGroup } from "@distri/features/admin/WorkflowServices"
+import { FindGroup } from "@distri/features/admin/services/WorkflowServices"
 import { assert } from "@effect/vitest"
 import { Effect, Latch, Layer } from "effect"
 import { simulated } from "../../harness/simulated.ts"

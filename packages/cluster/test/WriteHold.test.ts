@@ -1,7 +1,7 @@
 /** Background work of each kind, while a move to PostgreSQL holds the writes. */
 // @module-tag long
 import { Client, Database, Topic } from "@distri/core"
-import { GetMove, SetMove } from "@distri/features/admin/MoveServices"
+import { GetMove, SetMove } from "@distri/features/admin/services/MoveServices"
 import { assert } from "@effect/vitest"
 import { Duration, Effect, Layer, Schema } from "effect"
 import { ClusterSchema, Entity, Singleton } from "effect/cluster"

@@ -19,7 +19,6 @@ import * as Layer from "effect/Layer"
 import type { unifySymbol } from "effect/Unify"
 import type * as Address from "@distri/rpc/transport/Address"
 import type { Transport } from "@distri/rpc/transport/Transport"
-import * as HandlerClient from "./client/protocol/handlerClient.ts"
 import { clientKey } from "./client/protocol/clientKey.ts"
 import { gatedClient, ofOwnClient } from "./client/gatedClient.ts"
 import * as Members from "./client/members.ts"
@@ -29,7 +28,6 @@ import type {
   FullClient,
   Internals
 } from "./client/protocol/ClientMembers.ts"
-import * as NodeClient from "./client/nodeClient.ts"
 import { makeOthers } from "./client/otherMembers.ts"
 import { makeDatabase } from "./client/database/remoteDatabase.ts"
 
@@ -85,9 +83,3 @@ const asProvided = (ungated: FullClient) => {
 export const makeRest = Effect.fnUntraced(function* (internals: Internals) {
   return { ...(yield* makeDatabase(internals)), ...(yield* makeOthers(internals)) }
 })
-
-HandlerClient.register((home) =>
-  NodeClient.layer(home, Client, (runCall) =>
-    Members.make(/* warmConnections */ 0, runCall, runCall, makeRest)
-  )
-)

@@ -23,103 +23,62 @@
  * - Without a `data` folder, a stopping node gives up its vote (stops being a voter) and restarts empty. Wait
  *   until it is ready again before you stop the next one.
  */
-import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
 import type * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import type * as Rpc from "effect/rpc/Rpc"
 import type * as RpcGroup from "effect/rpc/RpcGroup"
-import * as Language from "@distri/store/command/Language"
-import { CurrentGate, type Gate } from "@distri/database/caller/Gate"
 import { Database } from "@distri/database/node/Database"
-import { DatabaseServices } from "@distri/database/node/DatabaseServices"
-import { CurrentReferences, References } from "@distri/database/node/references/references"
-import { CurrentTriggers, Triggers } from "@distri/database/node/triggers/triggers"
-import * as Files from "@distri/functions/files/node"
-import { ReadFile } from "@distri/functions/files/ReadFile"
-import * as Functions from "@distri/functions/node/serve"
-import * as Topics from "@distri/features/topics/node"
-import { Halt } from "@distri/rpc/base/Halt"
-import { LogServices } from "@distri/log/protocol/LogServices"
-import { ClusterId, type Unavailable } from "@distri/log/protocol/ReplicatedLog"
+import { References } from "@distri/database/node/references/references"
+import { Triggers } from "@distri/database/node/triggers/triggers"
+import type { Unavailable } from "@distri/log/protocol/ReplicatedLog"
 import type { DiskFailed } from "@distri/log/storage/Disk"
 import type { StorageOpenError } from "@distri/log/storage/StorageOpenError"
 import { memoryBudgets } from "@distri/rpc/base/memoryBudgets"
-import { ConnectionPool } from "@distri/rpc/nodes/ConnectionPool"
-import { NameRegistry, type NameTaken } from "@distri/rpc/nodes/NameRegistry"
-import { NodeTable } from "@distri/rpc/nodes/NodeTable"
+import type { NameTaken } from "@distri/rpc/nodes/NameRegistry"
 import { Load } from "@distri/rpc/base/Load"
-import * as Admission from "@distri/rpc/admission/pure/Admission"
-import { CurrentDenyList, DenyList } from "@distri/rpc/request/DenyList"
 import * as Timeshare from "@distri/rpc/admission/timeshare"
-import { DatabaseVersion, DefersAccess, Server, ServiceLimits } from "@distri/rpc/server/Server"
 import type { MiddlewareOf } from "@distri/rpc/service/Service"
 import * as Tracing from "@distri/rpc/wire/Tracing"
-import { NodeId, type NodeState, type UpdateInfo } from "@distri/rpc/wire/UpdateInfo"
-import { CurrentStart } from "@distri/rpc/base/StartProgress"
+import type { NodeState } from "@distri/rpc/wire/UpdateInfo"
 import * as NodeThreads from "@distri/rpc/threads/NodeThreads"
-import * as Address from "@distri/rpc/transport/Address"
-import * as SelfConnections from "@distri/rpc/transport/SelfConnections"
+import type * as Address from "@distri/rpc/transport/Address"
 import { type ListenFailed, type Transport, transportOf } from "@distri/rpc/transport/Transport"
-import { AccessServices } from "@distri/features/admin/AccessServices"
-import * as BackupService from "@distri/features/backup/BackupService"
-import { layer as workflowHandlers } from "@distri/features/admin/WorkflowServices"
-import { layer as consumerHandlers } from "@distri/features/topics/ConsumerServices"
-import { DataServices } from "@distri/features/upgrades/DataServices"
-import { UserServices } from "@distri/features/admin/UserServices"
-import { Extension } from "@distri/features/node/Extension"
-import * as Data from "@distri/features/upgrades/part"
 import * as TriggerPart from "@distri/features/triggers/part"
-import * as Keep from "@distri/features/bounds/part"
 import * as FailureKeeper from "@distri/features/monitoring/failures/keeper"
-import * as Limiter from "@distri/features/limits/limiter"
-import * as Presences from "@distri/features/presence/node"
-import { CurrentTail } from "@distri/database/node/replica/replica"
-import type { LogTail } from "@distri/features/backup/pure/LogTail"
-import * as NodeStorage from "@distri/features/backup/layer"
-import * as LogHold from "@distri/features/backup/logHold"
-import { backupCallers, isSchedule } from "@distri/features/backup/options"
-import * as MoveServices from "@distri/features/admin/MoveServices"
-import { layerRaftTransport } from "@distri/features/node/NodeCall"
 import * as NodePart from "@distri/features/node/NodePart"
 import { NodeRequests } from "@distri/features/node/NodeRequests"
 import type { Stats } from "@distri/features/monitoring/Stats"
-import { StorageStats } from "@distri/features/monitoring/StatusServices"
+import * as Topics from "@distri/features/topics/part"
+import * as Limits from "@distri/features/limits/part"
+import * as Backup from "@distri/features/backup/part"
+import * as Files from "@distri/features/files/part"
+import * as Admin from "@distri/features/admin/part"
+import * as Cascades from "@distri/features/references/part"
+import * as Upgrades from "@distri/features/upgrades/part"
+import * as Bounds from "@distri/features/bounds/part"
+import * as Declarations from "@distri/features/declarations/part"
+import type { NodeSetup } from "@distri/features/node/NodePart"
 import { tellSimulator } from "./cloud/Simulator.ts"
-import { GateService } from "./cloud/GateService.ts"
-import { builtInServices, builtInServicesFor, guardedServices } from "./cloud/builtInServices.ts"
-import { reportProgress } from "./cloud/catchUp.ts"
 import * as ComputeOnly from "./cloud/computeOnly.ts"
-import { makeVersionReader } from "./cloud/databaseVersion.ts"
-import {
-  configuredCallers,
-  databaseCallers,
-  forOperator
-} from "./cloud/options/configuredCallers.ts"
-import { embeddedLog } from "./cloud/embeddedLog.ts"
-import * as ExternalLog from "./cloud/externalLog.ts"
-import * as HandlerClient from "./client/protocol/handlerClient.ts"
 import { startNode } from "./cloud/lifecycle.ts"
-import * as Capacity from "./cloud/capacity.ts"
-import * as OtherNodes from "./cloud/otherNodes.ts"
-import * as OtherReplicas from "./cloud/otherReplicas.ts"
-import * as NodeGate from "./cloud/nodeGate.ts"
-import * as NodeList from "./cloud/reports/nodeList.ts"
 import { withThreads } from "./cloud/threadPlacement.ts"
-import {
-  optionsIssue,
-  parseAdvertised,
-  requireSeeds,
-  servicesIssue
-} from "./cloud/options/validation.ts"
+import { optionsIssue, servicesIssue } from "./cloud/options/validation.ts"
 import { NoDisk } from "./cloud/NoDisk.ts"
-import * as NodeReport from "./cloud/reports/NodeReport.ts"
 import * as Production from "./cloud/Production.ts"
-import { kindsOf, ServiceKinds } from "./cloud/ServiceKinds.ts"
 import * as SingleNode from "./cloud/SingleNode.ts"
 import { checkEffect } from "./cloud/effectProbes.ts"
 import type { CloudNodeOptions } from "./cloud/options/CloudNodeOptions.ts"
+import * as BuiltIn from "./cloud/builtInServices.ts"
+import * as DenyLists from "./cloud/denyList.ts"
+import * as Foundation from "./cloud/foundation.ts"
+import * as Access from "./cloud/access.ts"
+import { layerHome } from "./client/protocol/Home.ts"
+import { layerForHandlers } from "./OwnClient.ts"
+import { forServer, serverOf } from "./cloud/server.ts"
+
+import type { NodeId } from "@distri/rpc/wire/UpdateInfo"
 
 export { NoDisk }
 
@@ -171,9 +130,26 @@ export class CloudNode extends Context.Service<
     Layer.fresh(Tracing.detach(Layer.unwrap(assemble(group as never, options as never)))) as never
 }
 
-const statusHandlers = Layer.mergeAll(NodeReport.layerStats, NodeList.layer, OtherReplicas.handlers)
+/** All that a node does, in the order in which the parts are built and make it ready. */
+const partsOf = (setup: NodeSetup, options: CloudNodeOptions, logBytes: number) => [
+  BuiltIn.replicaPart(setup),
+  BuiltIn.functionsPart(setup),
+  BuiltIn.statusPart,
+  Topics.part(setup),
+  Limits.part(setup),
+  Backup.part(setup, options, logBytes),
+  Files.part(setup, options),
+  DenyLists.part(setup),
+  Admin.part(setup, options),
+  Cascades.part(setup),
+  Upgrades.part(setup, options.migrateAfter),
+  Bounds.part(setup),
+  TriggerPart.part(setup, options.voter === false),
+  Declarations.part(setup, options.confirmExpiry),
+  ComputeOnly.part(options)
+]
 
-/** Listens first and then composes the layers, because with port 0 the address is not known earlier. */
+/** Checks what the program has given, begins to listen, and returns the layer of the node. */
 const assemble = Effect.fnUntraced(function* (
   group: RpcGroup.RpcGroup<never>,
   given: CloudNodeOptions
@@ -182,216 +158,66 @@ const assemble = Effect.fnUntraced(function* (
   const options = Production.place(given)
   const transport = yield* transportOf("a CloudNode")
   // A JavaScript caller may omit `group`, which `servicesIssue` then reports.
-  const issue = servicesIssue(group?.requests, builtInServices.requests) ?? optionsIssue(options)
+  const issue =
+    servicesIssue(group?.requests, BuiltIn.builtInServices.requests) ?? optionsIssue(options)
   if (issue !== undefined) return yield* Effect.die(new Error(issue))
-  tellSimulator({ options, services: group.requests })
-  const { beforeEmptyStart, placed } = checkData(group, given, options)
-  const listenAddress = yield* Effect.fromResult(Address.parse(options.listen))
-  const advertised = yield* Effect.fromResult(parseAdvertised(options.advertise))
-  const seeds = yield* Effect.fromResult(Address.seeds(options.seeds ?? []))
-  const listener = yield* transport.listen(listenAddress)
-  const address = advertised ?? listener.address
-  const node = NodeId.make(options.name ?? address)
-  const otherSeeds = seeds.filter((seed) => seed !== listener.address && seed !== address)
-  requireSeeds(options, otherSeeds)
-  const cluster = options.cluster ?? "distri"
+  const services: NodeSetup["services"] = group.requests
+  tellSimulator({ options, services })
+  const outer = yield* Effect.context<never>()
+  const libraries = NodePart.providedIn(outer)
+  // JavaScript may give one collection without a list.
+  const collections = [options.collections ?? []].flat()
+  const libraryCollections = libraries.flatMap((part) => part.collections ?? [])
+  const program = { services, collections, libraryCollections, context: outer }
+  const { beforeEmptyStart, placed } = Production.check(given, options, program)
 
-  const initialReport = NodeReport.initial(node, address, yield* Clock.currentTimeMillis)
-  const Nodes = nodesLayer({ cluster, self: initialReport })
-  const Connections = ConnectionPool.layer({ seeds: otherSeeds, hello: { cluster, node } })
+  const identity = yield* Foundation.listen(transport, options)
+  const { node } = identity
   const { memory } = yield* Load
   const budgets = memoryBudgets(memory?.heapBytes)
-  const identity = { cluster: ClusterId.make(cluster), node, address }
-  const Log = logLayer(options, { ...identity, beforeEmptyStart }, budgets.log, otherSeeds)
-  const start = yield* reportProgress(options)
-  const failures = FailureKeeper.make(node, yield* Effect.context<never>())
-  const access = accessOf(group, options, failures.context, transport)
-  const { database, gate } = access
-  const { language = Language.latest } = options
-  const self = yield* SelfConnections.make(transport, listener, address)
-  const { ofDatabase, parts, placement } = partsOf(group, options, access, node, otherSeeds)
-  const home = { ...identity, ...self, platform: transport, database, gate, placement }
-  // `Extension` is the layer that was passed to `buildInNode`, if any.
-  const Handlers = Layer.merge(builtInHandlers(group, options, home, parts), yield* Extension)
+  const foundation = yield* Foundation.make(identity, options, budgets.log, beforeEmptyStart)
+  const failures = FailureKeeper.make(node, outer)
+  const access = Access.make({ ...program, context: failures.context }, options, {
+    hasCloudKey: transport.isProven === true,
+    hasUsers: libraries.some((part) => part.hasUsers)
+  })
+  // The collections of libraries come first in a cascade.
+  const all = [...libraryCollections, ...collections]
+  const references = new References(all)
+  const triggers = new Triggers(all, references, failures.context)
+  const threads = NodeThreads.find(services, outer)
   const logBytes = options.log?.retainedMaxBytes ?? budgets.log
-  const tail = NodeStorage.tailFor(options, logBytes, yield* Clock.Clock)
-  const { offered, withHold, withStorage } = storageOf(group, node, options, tail)
-  const RpcServer = serverLayer(offered, language, node, access, parts).pipe(
-    Layer.provide(HandlerClient.layer(home))
-  )
+  const parts: ReadonlyArray<NodePart.NodePart> = [
+    ...partsOf({ ...program, node, references, triggers }, options, logBytes),
+    Access.part(access),
+    SingleNode.part(options, identity.otherSeeds),
+    threads.part,
+    ...libraries
+  ]
+  const placement = withThreads(node, threads.slotsByService)
+  const home = { ...identity, ...access, platform: transport, placement }
+
   // The log keeps up to 2 * `compactAfterBytes` = 3/4 of `retainedMaxBytes`, so it is compacted before it
   // is full. Otherwise a leader with a full log could wait forever for a snapshot.
   const compactAfterBytes = (logBytes * 3) / 8
-  return Layer.effect(CloudNode, startNode(self.listener, options, cluster, start.finish)).pipe(
-    Layer.merge(HandlerClient.layerHome(home)),
-    Layer.provide(RpcServer),
-    Layer.provide(Handlers),
-    withStorage,
-    Layer.provide(Limiter.layer(node)),
-    Layer.provideMerge(Topics.layer(node, group.requests)),
-    Layer.provideMerge(
-      Database.layer({ ...options.databaseLimits, home: address, compactAfterBytes, memory }).pipe(
-        Layer.provide(Layer.succeedContext(Context.add(ofDatabase, CurrentTail, tail))),
-        withHold
-      )
+  const ofDatabase = { ...options.databaseLimits, home: home.address, compactAfterBytes, memory }
+  const start = startNode(identity.listener, options, identity.cluster, parts, foundation.onReady)
+  // Each layer is built with those below it. What `provideMerge` adds is also there for the layers on top of the node.
+  return Layer.effect(CloudNode, start).pipe(
+    Layer.provide(
+      Layer.provide(serverOf(group, parts, options, access, node), layerForHandlers(home))
     ),
-    Layer.provide(NodeReport.StatsSource.layer),
-    Layer.provide(otherNodesLayer(initialReport, language, options)),
-    Layer.provide(Layer.tap(Log, () => start.logOpened)),
-    Layer.provide(Layer.succeed(CurrentStart, start.progress)),
+    Layer.provide(NodePart.merge(parts, "handlers")),
+    Layer.provideMerge(layerHome(home)),
+    Layer.provideMerge(NodePart.stack(parts)),
+    Layer.provideMerge(
+      Layer.provide(Database.layer(ofDatabase), NodePart.merge(parts, "database"))
+    ),
+    Layer.provide(foundation.log),
     Layer.provideMerge(NodeRequests.layer),
-    Layer.provide(Connections),
-    Layer.provide(Nodes),
+    Layer.provide(foundation.connections),
     Layer.provideMerge(Timeshare.layer),
     Layer.provide(Layer.succeedContext(forServer(failures.handler, budgets.bodies, options))),
     Layer.provideMerge(Layer.succeedContext(Context.merge(failures.sink, placed)))
   )
 })
-
-const usesStorage = (group: RpcGroup.RpcGroup<never>, { backup, collections }: CloudNodeOptions) =>
-  Files.areUsedBy(group.requests.values(), collections) || isSchedule(backup)
-
-const checkData = (
-  group: RpcGroup.RpcGroup<never>,
-  given: CloudNodeOptions,
-  options: CloudNodeOptions
-) => {
-  const hasStorage = usesStorage(group, options)
-  const hasCollections = [options, ...NodePart.provided()].some((each) => each.collections?.length)
-  return {
-    placed: Production.checkPlace(given, options, hasStorage || hasCollections),
-    beforeEmptyStart: hasStorage ? Production.checkStorage(options) : undefined
-  }
-}
-
-const logLayer = (...[options, self, logBytes, seeds]: Parameters<typeof embeddedLog>) =>
-  options.engine
-    ? ExternalLog.layer(options.engine, self, options)
-    : embeddedLog(options, self, logBytes, seeds)
-
-/** What the database needs from the other nodes. */
-const otherNodesLayer = (self: UpdateInfo, language: number, options: CloudNodeOptions) =>
-  Layer.mergeAll(
-    OtherNodes.layer(self.node, language, options.engine !== undefined),
-    OtherReplicas.layer(self.node),
-    Capacity.layer(self, options.databaseLimits)
-  )
-
-const forServer = (handler: Context.Context<never>, bodyBytes: number, options: CloudNodeOptions) =>
-  handler.pipe(
-    Context.add(CurrentDenyList, new DenyList()),
-    Context.add(DefersAccess, ComputeOnly.defersAccess(options)),
-    Context.add(ServiceLimits, Admission.limitsFor(bodyBytes, options.limits))
-  )
-
-/** Who may use what on this node. */
-const accessOf = (
-  group: RpcGroup.RpcGroup<never>,
-  options: CloudNodeOptions,
-  context: Context.Context<never>,
-  { isProven }: Transport["Service"]
-) => {
-  const guarded = guardedServices.merge(DataServices, UserServices)
-  const gate = NodeGate.make(options, group.requests, guarded.requests, context)
-  const given = ComputeOnly.defersAccess(options) ? "nodes" : options.database
-  const [database, backup] = [databaseCallers(given, gate.options.hasUsers), backupCallers(options)]
-  const callers = configuredCallers({ database, backup }, { hasCloudKey: isProven === true })
-  return { context, gate, database, callers, forOperator: forOperator(backup) }
-}
-
-/** The parts that the program has provided, and the node's own. Their collections come first in a cascade. */
-const partsOf = (
-  group: RpcGroup.RpcGroup<never>,
-  options: CloudNodeOptions,
-  { context, gate }: { readonly context: Context.Context<never>; readonly gate: Gate },
-  node: NodeId,
-  otherSeeds: ReadonlyArray<string>
-) => {
-  const provided = NodePart.provided()
-  const collections = [...provided.map((part) => part.collections), options.collections ?? []]
-  const references = new References(collections.flat())
-  const triggers = new Triggers(collections.flat(), references, context)
-  const threads = NodeThreads.find(group.requests)
-  return {
-    parts: [
-      ...provided,
-      ...Data.partsFor(options, references, node),
-      ...Keep.partsFor(options.collections, node),
-      ...TriggerPart.partsFor(triggers, node),
-      ...ComputeOnly.partsFor(options),
-      ...SingleNode.partsFor(options, otherSeeds),
-      ...threads.parts
-    ],
-    placement: withThreads(node, threads.slotsByService),
-    ofDatabase: Context.make(CurrentGate, gate).pipe(
-      Context.add(CurrentReferences, references),
-      Context.add(CurrentTriggers, triggers)
-    )
-  }
-}
-
-const nodesLayer = (options: Parameters<typeof NameRegistry.layer>[0]) =>
-  NameRegistry.layer(options).pipe(
-    Layer.provideMerge(NodeTable.layer),
-    Layer.provideMerge(Halt.layer)
-  )
-
-/** Only a node with files or scheduled backups opens its storage. */
-const storageOf = (
-  group: RpcGroup.RpcGroup<never>,
-  node: NodeId,
-  options: CloudNodeOptions,
-  tail: LogTail | undefined
-) => {
-  const isUsed = usesStorage(group, options)
-  const hold = NodeStorage.holdFor(options)
-  const files = Files.layer(options.database)
-  const layer = Layer.provideMerge(files, NodeStorage.layer(node, options, tail, hold))
-  return {
-    offered: isUsed ? group.add(StorageStats as never, ReadFile as never) : group,
-    withHold: <A, E, R>(inner: Layer.Layer<A, E, R>) =>
-      hold ? (Layer.provide(inner, LogHold.layer(hold)) as typeof inner) : inner,
-    withStorage: <A, E, R>(inner: Layer.Layer<A, E, R>) =>
-      isUsed ? (Layer.provideMerge(inner, layer) as typeof inner) : inner
-  }
-}
-
-const builtInHandlers = (
-  group: RpcGroup.RpcGroup<never>,
-  options: CloudNodeOptions,
-  home: HandlerClient.Home,
-  parts: ReadonlyArray<NodePart.NodePart>
-) =>
-  Layer.mergeAll(
-    DatabaseServices.layer,
-    LogServices.layer,
-    Layer.provide(AccessServices.layer(home.node), layerRaftTransport),
-    BackupService.layer,
-    MoveServices.layer(options),
-    workflowHandlers,
-    consumerHandlers(home.node),
-    statusHandlers,
-    Capacity.handler,
-    Presences.withFunctions(group.requests, home.node),
-    ...parts.map(({ handlers }) => Layer.provide(handlers, HandlerClient.layerHome(home)))
-  )
-
-/** Serves the application's services, and the built-in ones that go with them. */
-const serverLayer = (
-  group: RpcGroup.RpcGroup<never>,
-  language: number,
-  node: NodeId,
-  access: ReturnType<typeof accessOf>,
-  parts: ReadonlyArray<NodePart.NodePart>
-) => {
-  const kinds = kindsOf(group.requests.values())
-  const services = group
-    .merge(builtInServicesFor(language), Functions.servicesFor(group.requests))
-    .add(...(parts.flatMap((part) => part.services) as Array<never>))
-    .add(...(kinds.length > 0 ? [ServiceKinds] : []))
-    .add(...(access.gate.isGuarding ? [GateService] : []))
-  return Server.layer(services, node, access.callers, access.forOperator).pipe(
-    Layer.provide([ServiceKinds.toLayer(() => Effect.succeed(kinds)), NodeGate.serve(access.gate)]),
-    Layer.provide(Layer.effect(DatabaseVersion, makeVersionReader))
-  )
-}

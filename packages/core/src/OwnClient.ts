@@ -13,23 +13,29 @@ import * as Option from "effect/Option"
 import { NodeTable } from "@distri/rpc/nodes/NodeTable"
 import { Transport } from "@distri/rpc/transport/Transport"
 import { makeRunCall } from "@distri/rpc/calls/call"
-import { Home, layer as handlerClient } from "./client/protocol/handlerClient.ts"
+import { Home } from "./client/protocol/Home.ts"
 import { Client, makeRest, ProvidedClient } from "./Client.ts"
 import type { FullClient } from "./client/protocol/ClientMembers.ts"
 import * as Members from "./client/members.ts"
-import { deferred, partsOf } from "./client/nodeClient.ts"
 import { Link } from "./client/nodeLink.ts"
+import * as NodeClient from "./client/nodeClient.ts"
 
 const make = Effect.flatMap(makeRunCall, (runCall) =>
   Members.make(/* warmConnections */ 0, runCall, runCall, makeRest)
 )
+
+/** The `Client` that a node provides to its handlers. */
+export const layerForHandlers = (home: Home) =>
+  NodeClient.layer(home, Client, (runCall) =>
+    Members.make(/* warmConnections */ 0, runCall, runCall, makeRest)
+  )
 
 /** The client of the `CloudNode` in the context, if there is one, and that node's option `database`. */
 export const find = Effect.map(
   Effect.serviceOption(Home),
   Option.map((home) => ({
     database: home.database,
-    layer: Layer.provide(Layer.effect(Client, make), partsOf(home, home.table, {}))
+    layer: Layer.provide(Layer.effect(Client, make), NodeClient.partsOf(home, home.table, {}))
   }))
 )
 
@@ -54,7 +60,7 @@ export const makeForWork = Effect.fnUntraced(function* (
   beforeUse: Effect.Effect<void> = Effect.void
 ) {
   const home = Context.getUnsafe(yield* Effect.context<never>(), Home)
-  const built = yield* Layer.build(handlerClient({ ...home, isForWork: true })).pipe(
+  const built = yield* Layer.build(layerForHandlers({ ...home, isForWork: true })).pipe(
     Effect.provideService(NodeTable, home.table),
     Effect.provideService(Transport, home.platform)
   )
@@ -62,9 +68,9 @@ export const makeForWork = Effect.fnUntraced(function* (
   const own = Context.getOrUndefined(built, Client) as FullClient | undefined
   if (own === undefined) {
     const given = Option.getOrThrow(yield* Effect.serviceOption(Client)) as FullClient
-    return { link, client: deferred(Effect.as(beforeUse, given)) }
+    return { link, client: NodeClient.deferred(Effect.as(beforeUse, given)) }
   }
-  const client = deferred(
+  const client = NodeClient.deferred(
     Effect.andThen(
       beforeUse,
       Effect.map(provided, (other) => (other as FullClient | undefined) ?? own)

@@ -1,8 +1,8 @@
 /** A node that answers as a runner does, with markup in every text. It records the actions that it gets. */
 import { Effect } from "effect"
-import type { RunDetail, WorkSummary } from "@distri/features/admin/Work"
+import type { RunDetail, WorkSummary } from "@distri/features/admin/services/Work"
 import { ActionRefused } from "@distri/features/node/OperatorError"
-import { type Handlers, serve } from "@distri/features/admin/WorkflowServices"
+import { type Handlers, serve } from "@distri/features/admin/services/WorkflowServices"
 import { markup, startNodeWith } from "./support.ts"
 
 const at = new Date(0)

@@ -4,7 +4,7 @@ import { measureDownload } from "../../../bench/src/download.ts"
 
 /** What only a node runs. */
 const ofNode =
-  /store\/src\/(apply|snapshot|advice|tree)\/|raft\/src\/|core\/src\/(database\/node\/|functions\/(path|queries|mutations|live)\/|rpc\/Server|log\/\w+\/)|effect\/dist\/persistence\//
+  /store\/src\/(apply|snapshot|advice|tree)\/|raft\/src\/|database\/src\/node\/|functions\/src\/(queries|mutations|live)\/|rpc\/src\/server\/Server|log\/src\/(raft|storage|membership)\/|effect\/dist\/persistence\//
 /** The database's client, which checks filters and updates, and keeps the results of live queries. */
 const ofDatabase = /store\/src\/(query|filter|update)\/|core\/src\/client\/database\/remote/
 

@@ -1,7 +1,7 @@
 import { assert, it } from "@effect/vitest"
 import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"
-import { makeAsk } from "../src/limits/limiter.ts"
+import { makeAsk } from "../src/limits/part.ts"
 
 const keys = Arr.makeBy(300, (at) => `key ${at}`)
 

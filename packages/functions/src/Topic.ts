@@ -16,7 +16,7 @@
  * const Node = cascade.pipe(Layer.provideMerge(CloudNode.layer(Api, options)), Layer.provide(remove))
  * ```
  *
- * A page may import this file, so it has only the definition. The node supplies the rest (`features/topics/node.ts`).
+ * A page may import this file, so it has only the definition. The node supplies the rest (`features/topics/part.ts`).
  */
 import type * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"

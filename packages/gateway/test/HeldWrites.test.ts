@@ -1,5 +1,5 @@
 import { Client, CloudNode } from "@distri/core"
-import { SetMove } from "@distri/features/admin/MoveServices"
+import { SetMove } from "@distri/features/admin/services/MoveServices"
 import { assert } from "@effect/vitest"
 import { Context, Effect, Fiber, Latch, Layer } from "effect"
 import * as HttpRouter from "effect/http/HttpRouter"

@@ -4,9 +4,9 @@ import { bug } from "./patch.ts"
 export const triggerBugs = {
   /** The leader commits the steps of a large cascade directly. */
   sweepSkipsTriggers: bug("TG8", [
-    "features/src/upgrades/part.ts",
-    "commitWithTriggers(host, migrator.runner)",
-    "commitWithTriggers({ ...host, triggers: { of: () => false } }, migrator.runner)"
+    "features/src/references/part.ts",
+    "commitWithTriggers(host,",
+    "commitWithTriggers({ ...host, triggers: { of: () => false } },"
   ]),
   /** A cascade within a mutation fires nothing. */
   cascadeSkipsTriggers: bug("TG8", [

@@ -1,6 +1,6 @@
 /** Which storage a node takes under `distri dev`. */
 import { CloudNode, type CloudNodeOptions, Storage } from "@distri/core"
-import { Extension } from "@distri/features/node/Extension"
+import * as NodePart from "@distri/features/node/NodePart"
 import { NodeStorage } from "@distri/database/protocol/storage/NodeStorage"
 import { storageUnderDev, type UnderDev } from "@distri/database/protocol/storage/underDev"
 import { assert, it } from "@effect/vitest"
@@ -60,7 +60,7 @@ const chosen = Effect.fnUntraced(function* (
   const logger = Logger.layer([Logger.make(({ message }) => lines.push(String(message)))])
   yield* CloudNode.layer(RpcGroup.make(), given).pipe(
     Layer.provide(logger),
-    Layer.provide([Base, Layer.succeed(Extension, expose as never)]),
+    Layer.provide([Base, NodePart.layer("expose", { handlers: expose })]),
     Layer.build
   )
   const name = yield* Stream.mkString(Stream.decodeText(storage.get("name")))

@@ -1,7 +1,7 @@
 /** Refused names stay refused after nodes restart from disk. */
 // @module-tag long
 import { Disk } from "@distri/log/storage/Disk"
-import { Allow, Refuse } from "@distri/features/admin/AccessServices"
+import { Allow, Refuse } from "@distri/features/admin/services/AccessServices"
 import * as MemoryTransport from "@distri/rpc/transport/MemoryTransport"
 import { assert } from "@effect/vitest"
 import * as Effect from "effect/Effect"

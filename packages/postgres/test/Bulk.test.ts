@@ -1,7 +1,7 @@
 /** The round trips of bulk work. Each bound is far below the number of documents. */
 // @module-tag long
 import { Collection, db } from "@distri/core"
-import { EditDocuments, type Load } from "../../features/src/admin/BulkEditServices.ts"
+import { EditDocuments, type Load } from "../../features/src/admin/services/BulkEditServices.ts"
 import * as Packed from "@distri/store/value/Packed"
 import type { Fields } from "@distri/store/value/Value"
 import { assert } from "@effect/vitest"

@@ -1,6 +1,6 @@
 /** The arguments that the `db` commands share, and their lookups in the cloud. */
 import { Client, CollectionNotFound, type PageOptions } from "@distri/core"
-import type { StoredTypes } from "@distri/features/admin/StoredTypes"
+import type { StoredTypes } from "@distri/features/admin/services/StoredTypes"
 import type { Query } from "@distri/store/query/Query"
 import type { Fields } from "@distri/store/value/Value"
 import * as Effect from "effect/Effect"

@@ -16,7 +16,7 @@ import {
 import { isObject } from "@distri/store/value/Compare"
 import type { Fields } from "@distri/store/value/Value"
 import { editByFilter } from "@distri/core/operator/bulkEditing"
-import type { EditByFilter } from "@distri/features/admin/BulkEditServices"
+import type { EditByFilter } from "@distri/features/admin/services/BulkEditServices"
 import { matchesMax } from "@distri/store/command/Limits"
 import { withClient } from "../terminal/Connection.ts"
 import { argument, booleanFlag, countFlag, optionalArgument, textFlag } from "../terminal/Flags.ts"

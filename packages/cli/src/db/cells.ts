@@ -4,7 +4,7 @@
  * A row is a list of cells in every format. A cell sets or clears one field, and no other. Objects are merged, so
  * their fields are cells. A list is the value of one cell, whatever it contains.
  */
-import type { StoredType } from "@distri/features/admin/StoredTypes"
+import type { StoredType } from "@distri/features/admin/services/StoredTypes"
 import { isObject } from "@distri/store/value/Compare"
 import type { Fields } from "@distri/store/value/Value"
 import {

@@ -1,7 +1,7 @@
 /** Checks the writes of `distri db` against the program's schemas, which the nodes have (DA44). */
 import { Client } from "@distri/core"
 import { editDocument, noteEdit } from "@distri/core/operator/editing"
-import type { Edit } from "@distri/features/admin/EditServices"
+import type { Edit } from "@distri/features/admin/services/EditServices"
 import { withoutTriggers } from "@distri/core/operator/triggers"
 import * as Effect from "effect/Effect"
 import { booleanFlag } from "../terminal/Flags.ts"

@@ -1,9 +1,9 @@
 /** Chooses between the data path of `db` and raw access, for the commands that change many documents (DA44). */
 import { Client } from "@distri/core"
 import { fetchShapes } from "@distri/core/operator/editing"
-import { formatIssues } from "@distri/features/admin/EditServices"
+import { formatIssues } from "@distri/features/admin/services/EditServices"
 import { findMatches } from "@distri/core/operator/bulkEditing"
-import type { EditRefused } from "@distri/features/admin/BulkEditServices"
+import type { EditRefused } from "@distri/features/admin/services/BulkEditServices"
 import type { Document, Fields } from "@distri/store/value/Value"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"

@@ -8,8 +8,8 @@ import {
   type Classification,
   ClassifyRows,
   type RowForm
-} from "@distri/features/admin/BulkEditServices"
-import type { StoredTypes } from "@distri/features/admin/StoredTypes"
+} from "@distri/features/admin/services/BulkEditServices"
+import type { StoredTypes } from "@distri/features/admin/services/StoredTypes"
 import { isObject } from "@distri/store/value/Compare"
 import type { Decoded } from "@distri/store/value/Json"
 import * as Packed from "@distri/store/value/Packed"

@@ -1,8 +1,8 @@
 /** Takes the documents of an import or a restore through the data path: first as a dry run, then by `bulkLoad` (DA44). */
 import { Client } from "@distri/core"
-import { formatIssues } from "@distri/features/admin/EditServices"
+import { formatIssues } from "@distri/features/admin/services/EditServices"
 import { beginDryRun, inBatches, sendBatch } from "@distri/core/operator/bulkEditing"
-import { EditRefused, type Load } from "@distri/features/admin/BulkEditServices"
+import { EditRefused, type Load } from "@distri/features/admin/services/BulkEditServices"
 import { batchMax } from "@distri/store/command/Limits"
 import {
   BatchRefused,

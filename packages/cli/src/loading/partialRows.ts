@@ -1,5 +1,5 @@
 /** Imports rows that have only some fields of the stored documents: `update` keeps the others, and `replace` warns (CM30). */
-import type { StoredTypes } from "@distri/features/admin/StoredTypes"
+import type { StoredTypes } from "@distri/features/admin/services/StoredTypes"
 import { equals } from "@distri/store/value/Compare"
 import type { Document, Fields } from "@distri/store/value/Value"
 import * as Effect from "effect/Effect"

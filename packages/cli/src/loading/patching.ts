@@ -5,8 +5,8 @@
  * differ, so they never undo a concurrent write to another field, and a repeated command continues where it stopped.
  */
 import { Client } from "@distri/core"
-import type { Edit } from "@distri/features/admin/EditServices"
-import type { StoredType } from "@distri/features/admin/StoredTypes"
+import type { Edit } from "@distri/features/admin/services/EditServices"
+import type { StoredType } from "@distri/features/admin/services/StoredTypes"
 import { batchMax } from "@distri/store/command/Limits"
 import type { Document } from "@distri/store/value/Value"
 import { groupBy } from "effect/Array"

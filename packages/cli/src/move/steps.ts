@@ -11,7 +11,12 @@
  * copy has the id of its hold, by which a repeated command recognizes it.
  */
 import { Client } from "@distri/core"
-import { GetMove, type Move, SetMove, TakeMoveCopy } from "@distri/features/admin/MoveServices"
+import {
+  GetMove,
+  type Move,
+  SetMove,
+  TakeMoveCopy
+} from "@distri/features/admin/services/MoveServices"
 import type { LogIndex } from "@distri/store/value/LogIndex"
 import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"

@@ -10,7 +10,7 @@ import {
   type UserDetails,
   type UserSummary,
   noAccounts
-} from "@distri/features/admin/UserServices"
+} from "@distri/features/admin/services/UserServices"
 import * as Command from "effect/cli/Command"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"

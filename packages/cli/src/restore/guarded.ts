@@ -5,8 +5,8 @@
  * the states that the document may have been in: with a field still blank, with another status, or both. A few
  * documents try all such guesses, and the others only those that have led to a further write.
  */
-import type { Replay, TriggerWrite } from "@distri/features/admin/RestoreServices"
-import type { Form, StoredType } from "@distri/features/admin/StoredTypes"
+import type { Replay, TriggerWrite } from "@distri/features/admin/services/RestoreServices"
+import type { Form, StoredType } from "@distri/features/admin/services/StoredTypes"
 import { batchMax } from "@distri/store/command/Limits"
 import { equals, isObject } from "@distri/store/value/Compare"
 import type { Document, Fields, Value } from "@distri/store/value/Value"

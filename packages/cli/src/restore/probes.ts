@@ -1,7 +1,7 @@
 /** Finds out by dry runs what triggers write for a change, and for its undo. A program does not declare that. */
 import { Client } from "@distri/core"
-import type { BulkEdit, Load } from "@distri/features/admin/BulkEditServices"
-import { type Replay, RestoreDocuments } from "@distri/features/admin/RestoreServices"
+import type { BulkEdit, Load } from "@distri/features/admin/services/BulkEditServices"
+import { type Replay, RestoreDocuments } from "@distri/features/admin/services/RestoreServices"
 import { upsertOf } from "@distri/database/caller/replacePlan"
 import { batchMax } from "@distri/store/command/Limits"
 import * as Packed from "@distri/store/value/Packed"

@@ -1,7 +1,7 @@
 /** Refuses a restore whose result would exceed a limit of the database (BK36). */
 import { Client } from "@distri/core"
 import { ifAvailable } from "@distri/core/operator/editing"
-import { MeasureRoom } from "@distri/features/admin/RestoreServices"
+import { MeasureRoom } from "@distri/features/admin/services/RestoreServices"
 import { sizerFor } from "@distri/database/node/writes/sizer"
 import { limitNames } from "@distri/database/node/pure/Capacity"
 import type { Document } from "@distri/store/value/Value"

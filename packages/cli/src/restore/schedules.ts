@@ -1,7 +1,7 @@
 /** Brings back the schedules that the restored documents own in the backup (BK35). */
 import { Backup, Client, SteerSchedule, SummarizeWork } from "@distri/core"
 import { ifAvailable, isOffered } from "@distri/core/operator/editing"
-import { OwnsSchedules, RestoreSchedules } from "@distri/features/admin/RestoreServices"
+import { OwnsSchedules, RestoreSchedules } from "@distri/features/admin/services/RestoreServices"
 import { toBatches } from "@distri/database/caller/BulkLoad"
 import { ReplacePlan } from "@distri/database/caller/replacePlan"
 import { batchMax } from "@distri/store/command/Limits"

@@ -6,13 +6,17 @@
  * run makes each batch twice, with that change in between. If the results differ, the operator must choose.
  */
 import type { Client } from "@distri/core"
-import { type BulkEdit, EditDocuments, EditRefused } from "@distri/features/admin/BulkEditServices"
+import {
+  type BulkEdit,
+  EditDocuments,
+  EditRefused
+} from "@distri/features/admin/services/BulkEditServices"
 import {
   type Mode,
   type Place,
   RestoreDocuments,
   type TriggerWrite
-} from "@distri/features/admin/RestoreServices"
+} from "@distri/features/admin/services/RestoreServices"
 import { isSystemCollection } from "@distri/database/node/replica/systemCollections"
 import { InvalidCommand } from "@distri/store/command/Refusal"
 import type { Decoded } from "@distri/store/value/Json"

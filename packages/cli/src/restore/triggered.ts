@@ -15,7 +15,7 @@ import {
   RestoreDocuments,
   type Rows,
   type TriggerWrite
-} from "@distri/features/admin/RestoreServices"
+} from "@distri/features/admin/services/RestoreServices"
 import { idsAt } from "@distri/functions/references/clearing"
 import { batchMax } from "@distri/store/command/Limits"
 import type { Fields } from "@distri/store/value/Value"

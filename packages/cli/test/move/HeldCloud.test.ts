@@ -1,6 +1,6 @@
 /** What an operator sees while a move holds the writes. */
 import { Client } from "@distri/core"
-import { SetMove } from "@distri/features/admin/MoveServices"
+import { SetMove } from "@distri/features/admin/services/MoveServices"
 import { DistriNode } from "@distri/node"
 import { assert, it } from "@effect/vitest"
 import * as Context from "effect/Context"

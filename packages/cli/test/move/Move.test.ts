@@ -2,7 +2,7 @@
 // @module-tag long
 import { Backup, Client, Collection, Disk, TakeBackup } from "@distri/core"
 import { Execute } from "@distri/database/protocol/DocumentServices"
-import { GetMove, SetMove, TakeMoveCopy } from "@distri/features/admin/MoveServices"
+import { GetMove, SetMove, TakeMoveCopy } from "@distri/features/admin/services/MoveServices"
 import { assert } from "@effect/vitest"
 import * as Clock from "effect/Clock"
 import * as Deferred from "effect/Deferred"

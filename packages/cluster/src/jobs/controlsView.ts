@@ -1,5 +1,5 @@
 /** This node's view of the documents in `controls.ts`. It tells how many jobs a queue or a group may start, and why. */
-import type { WaitReason } from "@distri/features/admin/Work"
+import type { WaitReason } from "@distri/features/admin/services/Work"
 import { Database } from "@distri/database/node/Database"
 import type { Found } from "@distri/database/protocol/Documents"
 import * as Tree from "@distri/store/tree/Tree"

@@ -1,6 +1,6 @@
 /** Shows why the jobs of a queue wait (WF102), and pauses and resumes queues and groups for an operator (WF99). */
-import type * as Work from "@distri/features/admin/Work"
-import type { FindGroup, SteerQueue } from "@distri/features/admin/WorkflowServices"
+import type * as Work from "@distri/features/admin/services/Work"
+import type { FindGroup, SteerQueue } from "@distri/features/admin/services/WorkflowServices"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import type * as Rpc from "effect/rpc/Rpc"

@@ -1,5 +1,5 @@
 /** Serves the operator's services (`WorkflowServices.ts` of core), and the metrics. */
-import { serve } from "@distri/features/admin/WorkflowServices"
+import { serve } from "@distri/features/admin/services/WorkflowServices"
 import { Database } from "@distri/database/node/Database"
 import * as Effect from "effect/Effect"
 import type { Operator } from "../workflows/operator.ts"

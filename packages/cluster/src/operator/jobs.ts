@@ -1,5 +1,5 @@
 /** Counts, lists and steers the jobs of queues (WF18). A queue whose name no one knows is shown as `#hash`. */
-import type * as Work from "@distri/features/admin/Work"
+import type * as Work from "@distri/features/admin/services/Work"
 import type {
   FindGroup,
   ListJobs,
@@ -7,7 +7,7 @@ import type {
   SteerJobs,
   SteerQueue,
   SteerSchedule
-} from "@distri/features/admin/WorkflowServices"
+} from "@distri/features/admin/services/WorkflowServices"
 import { Database } from "@distri/database/node/Database"
 import { Masker } from "@distri/features/monitoring/failures/Masker"
 import type { Operators, SingleOperation } from "@distri/store/command/Command"

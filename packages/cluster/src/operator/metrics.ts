@@ -1,6 +1,6 @@
 /** Publishes the summary of all work as metrics. `docs/operating/observing.md` lists them. */
 import { CloudNode } from "@distri/core/CloudNode"
-import * as Work from "@distri/features/admin/Work"
+import * as Work from "@distri/features/admin/services/Work"
 import * as Instruments from "@distri/rpc/wire/Instruments"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"

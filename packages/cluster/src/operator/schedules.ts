@@ -1,5 +1,5 @@
 /** Lists, pauses, resumes and deletes schedules for an operator (WF114). */
-import type { ListSchedules, SteerSchedule } from "@distri/features/admin/WorkflowServices"
+import type { ListSchedules, SteerSchedule } from "@distri/features/admin/services/WorkflowServices"
 import { Database } from "@distri/database/node/Database"
 import { strictPayload } from "@distri/rpc/service/strictJson"
 import { Masker } from "@distri/features/monitoring/failures/Masker"

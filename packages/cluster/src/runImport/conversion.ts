@@ -2,7 +2,7 @@
  * Turns the requests and replies of one run into the documents of the journal (WF42). Values keep their JSON, with
  * its marks (FN30). It reads and writes nothing.
  */
-import type { RunState } from "@distri/features/admin/Work"
+import type { RunState } from "@distri/features/admin/services/Work"
 import type { Found } from "@distri/database/protocol/Documents"
 import * as JsonMarks from "@distri/rpc/codec/json/jsonMarks"
 import type * as Reply from "effect/cluster/Reply"

@@ -5,7 +5,7 @@
  * Payloads are stored as JSON text, because documents do not allow every field name. Names that users choose
  * are indexed by their hash, so they may have any length.
  */
-import { HeldState } from "@distri/features/admin/Work"
+import { HeldState } from "@distri/features/admin/services/Work"
 import * as Collection from "@distri/database/collection/Collection"
 import * as IndexBuilds from "@distri/database/collection/IndexBuilds"
 import { Database } from "@distri/database/node/Database"

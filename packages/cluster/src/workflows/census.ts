@@ -2,7 +2,7 @@
  * Counts the runs by workflow and state without a scan (WF54). The index is counted once, since an engine does that
  * entry by entry. From then on the counts follow the changes.
  */
-import type { RunState } from "@distri/features/admin/Work"
+import type { RunState } from "@distri/features/admin/services/Work"
 import { Database } from "@distri/database/node/Database"
 import type { Documents } from "@distri/database/protocol/Documents"
 import * as Effect from "effect/Effect"

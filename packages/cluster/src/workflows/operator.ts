@@ -1,6 +1,6 @@
 /** Sums up, lists and finds runs for an operator (WF18). Nothing here reads more runs than it returns (WF54). */
-import * as Work from "@distri/features/admin/Work"
-import type { ListRuns, SteerRun } from "@distri/features/admin/WorkflowServices"
+import * as Work from "@distri/features/admin/services/Work"
+import type { ListRuns, SteerRun } from "@distri/features/admin/services/WorkflowServices"
 import { Database } from "@distri/database/node/Database"
 import * as Effect from "effect/Effect"
 import * as Num from "effect/Number"

@@ -3,7 +3,7 @@
  * cannot be told of a wrong key. An operator sees it as a held message, whose id is that of its mark (`markOrphan`).
  */
 import { Masker } from "@distri/features/monitoring/failures/Masker"
-import type { HeldMessage } from "@distri/features/admin/Work"
+import type { HeldMessage } from "@distri/features/admin/services/Work"
 import { Database } from "@distri/database/node/Database"
 import type { Found } from "@distri/database/protocol/Documents"
 import * as JsonMarks from "@distri/rpc/codec/json/jsonMarks"

@@ -1,5 +1,5 @@
 /** Reads how a run or a step stands from the JSON of its result, without the schemas of the program. */
-import type { RunState } from "@distri/features/admin/Work"
+import type { RunState } from "@distri/features/admin/services/Work"
 import * as JsonMarks from "@distri/rpc/codec/json/jsonMarks"
 import type { ExitEncoded } from "effect/rpc/RpcMessage"
 import { shorten } from "../storage/envelopes.ts"

@@ -1,5 +1,5 @@
 /** Turns a run and its journal into what an operator sees. */
-import type * as Work from "@distri/features/admin/Work"
+import type * as Work from "@distri/features/admin/services/Work"
 import * as JsonMarks from "@distri/rpc/codec/json/jsonMarks"
 import { Masker } from "@distri/features/monitoring/failures/Masker"
 import * as Effect from "effect/Effect"

@@ -4,7 +4,7 @@
  *
  * A run that executes has a _claim_, which names its owner's lease. Each write of the owner checks both.
  */
-import type { RunState } from "@distri/features/admin/Work"
+import type { RunState } from "@distri/features/admin/services/Work"
 import type * as Collection from "@distri/database/collection/Collection"
 import { Database } from "@distri/database/node/Database"
 import type { Found } from "@distri/database/protocol/Documents"

@@ -21,12 +21,12 @@ import { Transport } from "@distri/rpc/transport/Transport"
 import { makeRunCall, type RunCall } from "@distri/rpc/calls/call"
 import { asNestedCall } from "@distri/rpc/calls/nestedCall"
 import { OwnNode } from "@distri/rpc/calls/nodeSelector"
-import type { Home } from "./protocol/handlerClient.ts"
+import type { Home } from "./protocol/Home.ts"
 import type { ClientMembers, FullClient } from "./protocol/ClientMembers.ts"
 import { gatedClient } from "./gatedClient.ts"
 import { Link } from "./nodeLink.ts"
 
-/** `key` and `makeClient` are arguments, because `Client.ts` imports this file. */
+/** `key` and `makeClient` are arguments, because `Client.ts` is above this folder. */
 export const layer = <I, R>(
   home: Home,
   key: Context.Key<I, ClientMembers>,

@@ -1,28 +1,21 @@
 /**
  * Decides where a node's data lives, and refuses a start that would lose it: in memory by accident (DP1), or empty
  * beside the cloud's own backups (DP2).
- *
- * The checks are not effects, because one more step of a fiber would change the order of events for existing seeds.
  */
 import * as Context from "effect/Context"
-import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
-import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
 import { StandIn, Storage } from "@distri/database/protocol/storage/Storage"
 import { adviceError, dieWithAdvice } from "@distri/features/node/dieWithAdvice"
 import { anyContent } from "@distri/features/backup/claim"
-import { storageOf } from "@distri/features/backup/layer"
+import type { NodeSetup } from "@distri/features/node/NodePart"
+import { storageOf, usesStorage } from "@distri/features/backup/part"
 import type { CloudNodeOptions } from "./options/CloudNodeOptions.ts"
 import { DataIsUnplaced, Deployment, placeUnderDev, type UnderDev } from "./options/Deployment.ts"
 
 const inMemory = ":memory:"
-
-/** Undefined in a `TestCloud`, in the simulator, and on a platform without a disk. */
-const deployment = () => {
-  const fiber = Fiber.getCurrent()!
-  return fiber.getRef(StandIn) === undefined ? fiber.getRef(Deployment) : undefined
-}
 
 /** The options with the data folder and engine that the node uses. A JavaScript caller may have passed anything. */
 export const place = (given: CloudNodeOptions & UnderDev): CloudNodeOptions => {
@@ -30,16 +23,31 @@ export const place = (given: CloudNodeOptions & UnderDev): CloudNodeOptions => {
   return options?.data === inMemory && !options.engine ? { ...options, data: undefined } : options
 }
 
-/** Throws if the node `storesData`, and was not told where. Returns the context for `requireData`. */
-export const checkPlace = (
+/**
+ * Throws if the node stores data, and was not told where. `placed` is the context for `requireData`, and
+ * `beforeEmptyStart` the check before a node that uses its storage creates an empty cloud.
+ */
+export const check = (
   given: CloudNodeOptions,
-  { data, engine, voter }: CloudNodeOptions,
-  storesData: boolean
-): Context.Context<never> => {
-  const isPlaced = Boolean(given.data ?? data ?? engine) || voter === false
-  const isUnplaced = !isPlaced && deployment()?.allowsMemory === false
-  if (isUnplaced && storesData) throw unplaced("collections, files or backups")
-  return Context.make(DataIsUnplaced, isUnplaced)
+  options: CloudNodeOptions,
+  {
+    collections,
+    context,
+    libraryCollections,
+    services
+  }: Omit<NodeSetup, "node" | "references" | "triggers">
+) => {
+  // Undefined in a `TestCloud`, in the simulator, and on a platform without a disk.
+  const deployment = Context.get(context, StandIn) ? undefined : Context.get(context, Deployment)
+  const hasStorage = usesStorage(services.values(), options)
+  const isPlaced = Boolean(given.data ?? options.data ?? options.engine) || options.voter === false
+  const isUnplaced = !isPlaced && deployment?.allowsMemory === false
+  if (isUnplaced && (hasStorage || collections.length + libraryCollections.length > 0))
+    throw unplaced("collections, files or backups")
+  return {
+    placed: Context.make(DataIsUnplaced, isUnplaced),
+    beforeEmptyStart: hasStorage && deployment ? checkStorage(options) : undefined
+  }
 }
 
 /** For a layer on top of a node. Throws if that node was not told where its data lives. */
@@ -52,9 +60,7 @@ const unplaced = (what: string) =>
     `this node has ${what}, but no place for its data, which a restart would lose. Set DISTRI_DATA to a folder on a persistent disk, or DISTRI_ENGINE to a PostgreSQL URL; a program that uses neither serve nor DistriNode.settings gives its node the option data: "FOLDER". If the data is disposable, set DISTRI_DATA=${inMemory} or data: "${inMemory}"`
   )
 
-/** The check before a node that uses its storage creates an empty cloud. */
-export const checkStorage = (options: CloudNodeOptions): Effect.Effect<void> | undefined => {
-  if (deployment() === undefined) return undefined
+const checkStorage = (options: CloudNodeOptions): Effect.Effect<void> => {
   const { empty, fix } = adviceFor(options)
   return Effect.matchEffect(
     Effect.provide(Storage.use(anyContent), Layer.fresh(storageOf(options))),

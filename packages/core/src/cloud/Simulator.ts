@@ -49,11 +49,11 @@ export const Simulator = Context.Reference<Simulator | undefined>("@distri/core/
   defaultValue: () => undefined
 })
 
-/** Not an effect, because one more step of a fiber would change the order of events for existing seeds. */
+/** Adds to what the simulator knows of the running fiber's node. Outside the simulator, it does nothing. */
 export const tellSimulator = (facts: Simulator): void =>
   void Object.assign(Fiber.getCurrent()?.getRef(Simulator) ?? {}, facts)
 
-/** Undefined outside the simulator. Like `tellSimulator`, it takes no step of the fiber. */
+/** Undefined outside the simulator. */
 export const simulatedShards = (): number | undefined =>
   Fiber.getCurrent()?.getRef(Simulator)?.shardsPerGroup
 

@@ -11,13 +11,12 @@ import type { Stats } from "@distri/features/monitoring/Stats"
 /** Offering it is the message: neither `Stats` nor a report can gain a field. */
 class SingleNode extends Service.make("distri/SingleNode", { repeat: "read", always: true }) {}
 
-export const partsFor = (
+export const part = (
   { data, engine }: { readonly data?: string | undefined; readonly engine?: unknown },
   otherSeeds: ReadonlyArray<string>
-): Array<NodePart> => {
-  if (data === undefined || engine !== undefined || otherSeeds.length > 0) return []
-  const handlers = SingleNode.toLayer(() => Effect.void) as never
-  return [{ services: [SingleNode], collections: [], handlers }]
+): NodePart => {
+  if (data === undefined || engine !== undefined || otherSeeds.length > 0) return {}
+  return { services: [SingleNode], handlers: SingleNode.toLayer(() => Effect.void) }
 }
 
 export type Views = ReadonlyArray<{ readonly info: Pick<UpdateInfo, "node" | "services"> }>

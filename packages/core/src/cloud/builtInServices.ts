@@ -1,10 +1,11 @@
-/** The services that every node has. */
+/** The services that every node has, and the parts for those that belong to no feature. */
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
 import { DatabaseServices } from "@distri/database/node/DatabaseServices"
-import { languageOfService } from "@distri/database/protocol/numberedServices"
 import { IndexStats } from "@distri/database/protocol/IndexStats"
 import { MissingIndexes } from "@distri/database/protocol/MissingIndexes"
 import { LogServices } from "@distri/log/protocol/LogServices"
-import { AccessServices } from "@distri/features/admin/AccessServices"
+import { AccessServices } from "@distri/features/admin/services/AccessServices"
 import * as BackupService from "@distri/features/backup/BackupService"
 import { ConsumerServices } from "@distri/features/topics/ConsumerServices"
 import {
@@ -16,12 +17,19 @@ import {
   ReplicaStats
 } from "@distri/features/monitoring/StatusServices"
 import { ListFailures } from "@distri/features/monitoring/failures/FailureService"
-import { MoveServices } from "@distri/features/admin/MoveServices"
+import { MoveServices } from "@distri/features/admin/services/MoveServices"
 import { NodeRequest } from "@distri/features/node/NodeRequests"
-import { WorkflowServices } from "@distri/features/admin/WorkflowServices"
-import { ListLimits } from "./capacity.ts"
+import { WorkflowServices } from "@distri/features/admin/services/WorkflowServices"
+import { type NodePart, type NodeSetup, servicesOf } from "@distri/features/node/NodePart"
+import * as Presences from "@distri/features/presence/node"
+import * as Functions from "@distri/functions/node/serve"
+import { CurrentReferences } from "@distri/database/node/references/references"
+import { CurrentTriggers } from "@distri/database/node/triggers/triggers"
 import * as NodeList from "./reports/nodeList.ts"
 import * as OtherReplicas from "./otherReplicas.ts"
+import * as Capacity from "./capacity.ts"
+import { kindsOf, ServiceKinds } from "./ServiceKinds.ts"
+import { layerStats } from "./reports/statusHandlers.ts"
 
 /** They give no access to documents. */
 const statusServices = PublicServices.add(
@@ -32,7 +40,7 @@ const statusServices = PublicServices.add(
   IndexStats,
   ReplicaStats,
   MissingIndexes,
-  ListLimits,
+  Capacity.ListLimits,
   NodeList.ListNodes
 )
 
@@ -47,10 +55,32 @@ export const guardedServices = DatabaseServices.merge(
 
 export const builtInServices = statusServices.merge(guardedServices)
 
-/** A node omits the services of later languages, which is how it reports its own. */
-export const builtInServicesFor = (language: number) => {
-  const later = [...builtInServices.requests.keys()].filter(
-    (name) => languageOfService(name) > language
-  )
-  return builtInServices.omit(...(later as Array<never>))
+/** The log and the database, and what their nodes ask each other. */
+export const replicaPart = ({ references, triggers }: NodeSetup): NodePart => ({
+  services: [...servicesOf(DatabaseServices, LogServices), NodeRequest, OtherReplicas.CopyReplica],
+  database: Layer.merge(
+    Layer.succeed(CurrentReferences, references),
+    Layer.succeed(CurrentTriggers, triggers)
+  ),
+  handlers: Layer.mergeAll(DatabaseServices.layer, LogServices.layer, OtherReplicas.handlers)
+})
+
+/** The program's queries, mutations and presences. */
+export const functionsPart = ({ node, services }: NodeSetup): NodePart => {
+  const kinds = kindsOf(services.values())
+  return {
+    services: [
+      ...servicesOf(Functions.servicesFor(services)),
+      ...(kinds.length > 0 ? [ServiceKinds] : [])
+    ],
+    handlers: Layer.merge(
+      Presences.withFunctions(services, node),
+      ServiceKinds.toLayer(() => Effect.succeed(kinds))
+    )
+  }
+}
+
+export const statusPart: NodePart = {
+  services: [...servicesOf(statusServices), ListFailures],
+  handlers: Layer.mergeAll(layerStats, NodeList.layer, Capacity.handler)
 }

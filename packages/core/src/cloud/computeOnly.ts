@@ -9,9 +9,9 @@ import { DatabaseServices, DescribeCollection } from "@distri/database/node/Data
 import { MissingIndexes } from "@distri/database/protocol/MissingIndexes"
 import { languageOfService } from "@distri/database/protocol/numberedServices"
 import * as Language from "@distri/store/command/Language"
-import { bulkEditServices } from "@distri/features/admin/BulkEditServices"
-import { editServices } from "@distri/features/admin/EditServices"
-import { restoreServices } from "@distri/features/admin/RestoreServices"
+import { bulkEditServices } from "@distri/features/admin/services/BulkEditServices"
+import { editServices } from "@distri/features/admin/services/EditServices"
+import { restoreServices } from "@distri/features/admin/services/RestoreServices"
 import type { NodePart } from "@distri/features/node/NodePart"
 import { ComputeOnly } from "@distri/features/node/ComputeOnly"
 import type { CloudNodeOptions } from "./options/CloudNodeOptions.ts"
@@ -22,10 +22,10 @@ export type Options = Pick<CloudNodeOptions, "collections" | "database" | "voter
 const collectionsOf = ({ collections }: Options) =>
   [collections ?? []].flat().map(({ collection }) => collection)
 
-export const partsFor = (options: Options): Array<NodePart> => {
-  if (options.voter !== false) return []
-  const handlers = ComputeOnly.toLayer(() => Effect.succeed(collectionsOf(options))) as never
-  return [{ services: [ComputeOnly], collections: [], handlers }]
+export const part = (options: Options): NodePart => {
+  if (options.voter !== false) return {}
+  const handlers = ComputeOnly.toLayer(() => Effect.succeed(collectionsOf(options)))
+  return { services: [ComputeOnly], handlers }
 }
 
 /** Whether the node admits no client to the database, and lets the other nodes decide about them. */

@@ -1,16 +1,18 @@
 /** Enforces on this node the deny list that `AccessServices` stores in the database (SE4). */
-import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Schedule from "effect/Schedule"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
 import { ConnectionPool } from "@distri/rpc/nodes/ConnectionPool"
 import { Database } from "@distri/database/node/Database"
 import { Halt } from "@distri/rpc/base/Halt"
 import { LogMember } from "@distri/log/protocol/LogMember"
-import { CurrentDenyList, nodeEntry, type LogVersion } from "@distri/rpc/request/DenyList"
-import { denyListCollection } from "@distri/features/admin/AccessServices"
+import { CurrentDenyList, type LogVersion, nodeEntry } from "@distri/rpc/request/DenyList"
+import { denyListCollection } from "@distri/features/admin/services/AccessServices"
 import type { NodeId } from "@distri/rpc/wire/UpdateInfo"
-import { makeVersionReader } from "./databaseVersion.ts"
 import { dieWithAdvice } from "@distri/features/node/dieWithAdvice"
+import type { NodePart, NodeSetup } from "@distri/features/node/NodePart"
+import { makeVersionReader } from "./databaseVersion.ts"
 
 /**
  * How long a refused node waits for any other node to accept it. The refusal may come from a node with an
@@ -19,15 +21,16 @@ import { dieWithAdvice } from "@distri/features/node/dieWithAdvice"
 const gracePeriod = "2 seconds"
 const catchUpSchedule = Schedule.spaced("20 millis")
 
-/**
- * Keeps `CurrentDenyList` in sync with this node's database, and halts this node if the cloud refuses it.
- * Returns an effect that waits until the list is current: all entries known to be committed are applied.
- */
-export const enforceDenyList = Effect.fnUntraced(function* (node: NodeId) {
-  const { follow, running: ensureRunning, version: appliedIndex } = yield* Database
+export const part = ({ node }: NodeSetup): NodePart => ({
+  handlers: Layer.effectDiscard(enforce(node)),
+  beforeReady: () => untilCurrent
+})
+
+/** Keeps `CurrentDenyList` in sync with this node's database, and halts this node if the cloud refuses it. */
+const enforce = Effect.fnUntraced(function* (node: NodeId) {
+  const { follow } = yield* Database
   const { guard } = yield* Halt
   const pool = yield* ConnectionPool
-  const member = yield* LogMember
   const denyList = yield* CurrentDenyList
   const readLogVersion = yield* makeVersionReader
   // The log id and database version show how recent this node's deny list is. `DenyList` needs them
@@ -51,14 +54,19 @@ export const enforceDenyList = Effect.fnUntraced(function* (node: NodeId) {
     guard,
     Effect.forkScoped
   )
+})
 
+/** Waits until all entries that are known to be committed are applied. */
+const untilCurrent = Effect.gen(function* () {
+  const { running: ensureRunning, version: appliedIndex } = yield* Database
+  const member = yield* LogMember
   const hasAppliedCommitted = Effect.zipWith(
     appliedIndex,
     member.status,
     (applied, { commit }) => applied >= commit
   )
   // If the database has stopped for good, `ensureRunning` fails and ends the wait.
-  return Effect.repeat(Effect.andThen(ensureRunning, hasAppliedCommitted), {
+  yield* Effect.repeat(Effect.andThen(ensureRunning, hasAppliedCommitted), {
     until: (isDone) => isDone,
     schedule: catchUpSchedule
   }).pipe(Effect.ignore)

@@ -1,8 +1,6 @@
 /** Builds the log that the nodes keep themselves, on disk or in memory. `externalLog.ts` has the alternative. */
 import * as Clock from "effect/Clock"
-import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import * as Fiber from "effect/Fiber"
 import * as Layer from "effect/Layer"
 import * as SubscriptionRef from "effect/SubscriptionRef"
 import type { EngineNode } from "@distri/log/protocol/LogEngine"
@@ -53,30 +51,24 @@ export const embeddedLog = (
 }
 
 /** Omits the compute-only nodes that are no seeds, so that neither a bootstrap nor a sole voter waits for them (LM29). */
-const transportFor = (
-  seeds: ReadonlyArray<string>
-): Effect.Effect<RaftTransport["Service"], never, ConnectionPool | NodeTable> =>
-  Effect.map(ConnectionPool, (pool) => {
-    // One more step of the fiber would change the order of events in the simulator.
-    const { context } = Fiber.getCurrent()!
-    const { nodes } = Context.getUnsafe(context, NodeTable)
-    const clock = Context.get(context, Clock.Clock)
-    /** The pool remembers an address for longer than the table remembers its node. */
-    const omitted = new Set<string>()
-    const transport = makeRaftTransport(pool, (address) => {
-      const node = pool.nodeAt(address)
-      const view = node === undefined ? undefined : SubscriptionRef.getUnsafe(nodes).get(node)
-      if (view !== undefined && isComputeOnly(view.info)) omitted.add(address)
-      else if (view !== undefined) omitted.delete(address)
-      return !omitted.has(address) || seeds.includes(address)
-    })
-    // A report is older than `heardAtMs`, so this errs towards the past.
-    const clockMsOf = (node: string) => {
-      const view = SubscriptionRef.getUnsafe(nodes).get(node as NodeId)
-      return view && view.info.clock + monotonicMsOf(clock) - view.heardAtMs
-    }
-    return { ...transport, clockMsOf }
+const transportFor = Effect.fnUntraced(function* (seeds: ReadonlyArray<string>) {
+  const [pool, { nodes }, clock] = [yield* ConnectionPool, yield* NodeTable, yield* Clock.Clock]
+  /** The pool remembers an address for longer than the table remembers its node. */
+  const omitted = new Set<string>()
+  const transport = makeRaftTransport(pool, (address) => {
+    const node = pool.nodeAt(address)
+    const view = node === undefined ? undefined : SubscriptionRef.getUnsafe(nodes).get(node)
+    if (view !== undefined && isComputeOnly(view.info)) omitted.add(address)
+    else if (view !== undefined) omitted.delete(address)
+    return !omitted.has(address) || seeds.includes(address)
   })
+  // A report is older than `heardAtMs`, so this errs towards the past.
+  const clockMsOf = (node: string) => {
+    const view = SubscriptionRef.getUnsafe(nodes).get(node as NodeId)
+    return view && view.info.clock + monotonicMsOf(clock) - view.heardAtMs
+  }
+  return { ...transport, clockMsOf }
+})
 
 const selectLogStorage = Effect.fnUntraced(function* (
   options: CloudNodeOptions,

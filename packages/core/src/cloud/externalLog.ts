@@ -21,7 +21,7 @@ import {
 import { ConnectionPool } from "@distri/rpc/nodes/ConnectionPool"
 import { coarseSleep } from "@distri/rpc/base/sharedTimer"
 import type { Address } from "@distri/rpc/transport/Address"
-import { denyListCollection } from "@distri/features/admin/AccessServices"
+import { denyListCollection } from "@distri/features/admin/services/AccessServices"
 import { callNode } from "@distri/features/node/NodeCall"
 import { dieWithAdvice } from "@distri/features/node/dieWithAdvice"
 import { isSchedule } from "@distri/features/backup/options"

@@ -4,11 +4,10 @@
  */
 import * as Deferred from "effect/Deferred"
 import * as Duration from "effect/Duration"
-import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import type * as Scope from "effect/Scope"
+import * as Effect from "effect/Effect"
 import { Database } from "@distri/database/node/Database"
-import type { FunctionHost } from "@distri/database/node/FunctionHost"
 import * as WriteHold from "@distri/database/node/replica/writeHold"
 import { Halt } from "@distri/rpc/base/Halt"
 import { LogMember, noCloudMessage } from "@distri/log/protocol/LogMember"
@@ -20,32 +19,28 @@ import { heard, NodeTable } from "@distri/rpc/nodes/NodeTable"
 import { Server } from "@distri/rpc/server/Server"
 import * as ServerConnection from "@distri/rpc/server/ServerConnection"
 import type { NodeId, NodeState } from "@distri/rpc/wire/UpdateInfo"
-import { CurrentStart } from "@distri/rpc/base/StartProgress"
 import type * as Address from "@distri/rpc/transport/Address"
-import { type Connection, type Listener } from "@distri/rpc/transport/Transport"
+import type { Connection, Listener } from "@distri/rpc/transport/Transport"
 import { ConnectionsMax } from "@distri/rpc/transport/TransportLimits"
+import { dieWithAdvice } from "@distri/features/node/dieWithAdvice"
+import { registerMetrics } from "@distri/features/monitoring/nodeMetrics"
+import { makeDiagnose } from "@distri/features/monitoring/diagnose"
+import * as Stalls from "@distri/features/monitoring/stalls"
+import type { NodePart } from "@distri/features/node/NodePart"
 import { tellSimulator } from "./Simulator.ts"
 import * as Announcer from "./reports/Announcer.ts"
 import { drain } from "./Drain.ts"
 import * as NodeReport from "./reports/NodeReport.ts"
 import { catchUp } from "./catchUp.ts"
-import { dieWithAdvice } from "@distri/features/node/dieWithAdvice"
-import { createCollections } from "@distri/features/declarations/collections"
 import * as ComputeOnly from "./computeOnly.ts"
-import { registerMetrics } from "@distri/features/monitoring/nodeMetrics"
-import { enforceDenyList } from "./denyList.ts"
-import { makeDiagnose } from "@distri/features/monitoring/diagnose"
-import * as Stalls from "@distri/features/monitoring/stalls"
 import * as Reporting from "./reports/reporting.ts"
 import * as NodeList from "./reports/nodeList.ts"
 import * as OldNodes from "./oldNodes.ts"
-import { BeforeReady } from "@distri/features/backup/staleCheck"
-import * as TriggerRecords from "@distri/features/triggers/records"
+import { detailedStats, StatsSource } from "./reports/statusHandlers.ts"
 
 /** The fields of `CloudNodeOptions` that the lifecycle reads. */
 interface Options extends ComputeOnly.Options {
   readonly capacity?: number
-  readonly confirmExpiry?: string | undefined
   readonly data?: string | undefined
   readonly drainTimeout?: Duration.Input
   readonly leaveOnStop?: boolean | undefined
@@ -56,6 +51,7 @@ export const startNode = Effect.fnUntraced(function* (
   listener: Listener,
   options: Options,
   cluster: string,
+  parts: ReadonlyArray<NodePart>,
   onReady: Effect.Effect<void>
 ) {
   const server = yield* Server
@@ -74,7 +70,6 @@ export const startNode = Effect.fnUntraced(function* (
   const watchStalls = yield* publishStats(node, report, cluster)
 
   const connectionContext = yield* makeConnectionContext(cluster, report)
-  const awaitDenyList = yield* enforceDenyList(node)
   let lastConnectionId = 0
   const accept = (connection: Connection) =>
     ServerConnection.serve(connectionContext, connection, ++lastConnectionId)
@@ -84,11 +79,10 @@ export const startNode = Effect.fnUntraced(function* (
   const announceState = yield* Reporting.startReporting(report, reportRecipients)
   yield* report.setState("catchingUp")
   // Startup aborts on a fatal error, if another process has this node's name, or if another node is too old.
-  const prepared = prepare(node, host, options, awaitDenyList)
   const tooOld = Effect.flatMap((yield* ConnectionPool).awaitOldRelease, ({ address, error }) =>
     dieWithAdvice(`this node cannot join the node at ${address}: ${error.message}`)
   )
-  yield* Effect.raceAllFirst([prepared, halt.stopped, names.conflict, tooOld])
+  yield* Effect.raceAllFirst([prepare(parts), halt.stopped, names.conflict, tooOld])
   // A name conflict that appears later halts the node.
   yield* Effect.forkScoped(halt.guard(Effect.orDie(names.conflict)))
   const unreachableSeeds = member.unreachableSeeds()
@@ -128,26 +122,12 @@ export const startNode = Effect.fnUntraced(function* (
   return started
 })
 
-const prepare = (
-  node: NodeId,
-  host: FunctionHost | undefined,
-  options: Options,
-  awaitDenyList: Effect.Effect<unknown>
-) =>
-  Effect.gen(function* () {
-    const hasCaughtUp = yield* catchUp
-    const checkStorage = Fiber.getCurrent()!.getRef(BeforeReady)
-    if (checkStorage !== undefined) {
-      ;(yield* CurrentStart).stage = Effect.succeed({
-        doing: "waits for its storage",
-        isWork: false
-      })
-      yield* checkStorage(hasCaughtUp)
-    }
-    yield* awaitDenyList
-    if (host) yield* TriggerRecords.maintain(node, host, options.voter === false)
-    yield* createCollections(node, options.collections ?? [], hasCaughtUp, options.confirmExpiry)
-  })
+/** Catches up with the log, and then lets each part make the node ready. */
+const prepare = Effect.fnUntraced(function* (parts: ReadonlyArray<NodePart>) {
+  const hasCaughtUp = yield* catchUp
+  for (const { beforeReady } of parts)
+    if (beforeReady) yield* beforeReady(hasCaughtUp) as Effect.Effect<void>
+})
 
 /** Supplies the stats services and the metrics. Returns the watch for stalls, which a start would only trip. */
 const publishStats = Effect.fnUntraced(function* (
@@ -157,10 +137,10 @@ const publishStats = Effect.fnUntraced(function* (
 ) {
   const server = yield* Server
   const stalls = yield* Stalls.make
-  const detailedStats = NodeReport.detailedStats(server, report, cluster)
+  const stats = detailedStats(server, report, cluster)
   const diagnose = yield* makeDiagnose(stalls)
   // The handlers of the stats services were built earlier, and wait for this value.
-  yield* Deferred.succeed(yield* NodeReport.StatsSource, { detailedStats, diagnose, server })
+  yield* Deferred.succeed(yield* StatsSource, { detailedStats: stats, diagnose, server })
   yield* registerMetrics(node, report, stalls)
   return stalls.watch
 })

@@ -1,7 +1,11 @@
 /** Lets an operator call as a user of the accounts, for `distri call --as` and the dashboard (DA42). */
 import * as Effect from "effect/Effect"
 import type { Client } from "../Client.ts"
-import { KeepSession, LendSession, lentSessionMs } from "@distri/features/admin/UserServices"
+import {
+  KeepSession,
+  LendSession,
+  lentSessionMs
+} from "@distri/features/admin/services/UserServices"
 
 /**
  * Returns the user with this id or address, as JSON. Its session lasts until the scope closes. If this process dies

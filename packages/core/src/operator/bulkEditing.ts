@@ -12,7 +12,7 @@ import {
   EditDocuments,
   EditRefused,
   FindMatches
-} from "@distri/features/admin/BulkEditServices"
+} from "@distri/features/admin/services/BulkEditServices"
 import type { NodeId } from "@distri/rpc/wire/UpdateInfo"
 import * as Address from "@distri/rpc/transport/Address"
 import type { Client } from "../Client.ts"

@@ -11,7 +11,7 @@ import {
   EditDocument,
   NoteEdit,
   type ProgramShapes
-} from "@distri/features/admin/EditServices"
+} from "@distri/features/admin/services/EditServices"
 import { StatsService } from "@distri/features/monitoring/StatsService"
 import { offers } from "@distri/rpc/wire/UpdateInfo"
 import type { Client } from "../Client.ts"

@@ -5,7 +5,7 @@ import { RpcGroup } from "effect/rpc"
 import * as OwnClient from "../../src/OwnClient.ts"
 import { Client, CloudNode, Mutation, Query, redirect, Service } from "../../src/index.ts"
 import { type Connection, Transport } from "@distri/rpc/transport/Transport"
-import { Home } from "../../src/client/protocol/handlerClient.ts"
+import { Home } from "../../src/client/protocol/Home.ts"
 import { address, Echo } from "../../../harness/cloud.ts"
 import { test } from "../functions/users.ts"
 

@@ -3,7 +3,7 @@
 import * as Packed from "@distri/store/value/Packed"
 import { assert } from "@effect/vitest"
 import { Effect, Schema } from "effect"
-import { EditDocuments } from "@distri/features/admin/BulkEditServices"
+import { EditDocuments } from "@distri/features/admin/services/BulkEditServices"
 import { Collection } from "../../src/index.ts"
 import { test } from "../functions/mutations.ts"
 

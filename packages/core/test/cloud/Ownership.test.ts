@@ -2,7 +2,7 @@
 import { assert, describe } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import type { UserOperation } from "@distri/store/command/Command"
-import { Refuse } from "@distri/features/admin/AccessServices"
+import { Refuse } from "@distri/features/admin/services/AccessServices"
 import { StatsService } from "@distri/features/monitoring/StatsService"
 import * as MemoryTransport from "@distri/rpc/transport/MemoryTransport"
 import { simulated } from "../../../harness/simulated.ts"

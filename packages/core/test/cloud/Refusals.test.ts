@@ -6,7 +6,12 @@ import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import * as Schema from "effect/Schema"
 import { Load } from "@distri/rpc/base/Load"
-import { Allow, ListRefused, RefusableName, Refuse } from "@distri/features/admin/AccessServices"
+import {
+  Allow,
+  ListRefused,
+  RefusableName,
+  Refuse
+} from "@distri/features/admin/services/AccessServices"
 import * as MemoryTransport from "@distri/rpc/transport/MemoryTransport"
 import { Transport } from "@distri/rpc/transport/Transport"
 import { simulated } from "../../../harness/simulated.ts"

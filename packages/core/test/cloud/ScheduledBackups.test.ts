@@ -13,7 +13,7 @@ import { shiftedClock } from "../../../harness/shiftedClock.ts"
 import { simulated } from "../../../harness/simulated.ts"
 import { DiskImage } from "../../../simulation/src/disk/DiskImage.ts"
 import * as SimDisk from "../../../simulation/src/disk/SimDisk.ts"
-import { Extension } from "@distri/features/node/Extension"
+import * as NodePart from "@distri/features/node/NodePart"
 import { RenewalMs } from "@distri/features/backup/claim"
 import {
   Backup,
@@ -295,7 +295,7 @@ const start = Effect.fnUntraced(function* (
   const scope = yield* Scope.fork(yield* Effect.scope)
   const given = { storage: Layer.succeed(Storage, bucket.storage), backup, leaveOnStop: false }
   const client = yield* startNode(port, [], { ...given, ...options }).pipe(
-    Effect.provideService(Extension, expose as never),
+    Effect.provide(NodePart.layer("expose", { handlers: expose })),
     Effect.andThen(startClient([port])),
     Scope.provide(scope)
   )

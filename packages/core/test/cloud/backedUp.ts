@@ -11,7 +11,7 @@ import { Base, startClient, startNode } from "../../../harness/cloud.ts"
 import { simulated } from "../../../harness/simulated.ts"
 import { DiskImage } from "../../../simulation/src/disk/DiskImage.ts"
 import * as SimDisk from "../../../simulation/src/disk/SimDisk.ts"
-import { Extension } from "@distri/features/node/Extension"
+import * as NodePart from "@distri/features/node/NodePart"
 import { rawOf } from "@distri/database/node/RawDatabase"
 import { replay } from "@distri/features/backup/Replay"
 import { type CloudNodeOptions, Database, Disk, Storage, StorageStats } from "../../src/index.ts"
@@ -66,7 +66,7 @@ export const launch = Effect.fnUntraced(function* (
   const storage = Layer.succeed(Storage, bucket.storage)
   const given = { storage, backup, data: `/${port}`, log: { segmentBytes: 65_536 }, ...options }
   const client = yield* startNode(port, [], given).pipe(
-    Effect.provideService(Extension, Layer.effectDiscard(expose) as never),
+    Effect.provide(NodePart.layer("expose", { handlers: Layer.effectDiscard(expose) })),
     Effect.andThen(startClient([port])),
     Scope.provide(scope),
     Effect.onError(() => Scope.close(scope, Exit.void))

@@ -3,17 +3,19 @@ import { assert } from "@effect/vitest"
 import { DateTime, Effect, Layer, Schedule, Schema, Stream } from "effect"
 import type { State } from "@distri/store/state/State"
 import { LogIndex } from "@distri/store/value/LogIndex"
-import { long, onPostgres } from "../../../harness/tags.ts"
-import { address, Services, startClient } from "../../../harness/cloud.ts"
 import { RawDatabase } from "@distri/database/node/RawDatabase"
 import * as Host from "@distri/functions/Host"
 import * as Gate from "@distri/functions/references/gate"
 import { Notices } from "@distri/functions/references/notices"
-import { bulkLoad, CloudNode, Collection, db } from "../../src/index.ts"
 import type { CollectionClient } from "@distri/database/collection/CollectionClient"
 import { AddDocument, OpenSession } from "@distri/database/protocol/DocumentServices"
 import type { Documents } from "@distri/database/protocol/Documents"
 import { ReplicatedLog } from "@distri/log/protocol/ReplicatedLog"
+import * as NodePart from "@distri/features/node/NodePart"
+import { type CascadeGate, CurrentCascadeGate } from "@distri/database/node/references/cascadeGate"
+import { long, onPostgres } from "../../../harness/tags.ts"
+import { address, Services, startClient } from "../../../harness/cloud.ts"
+import { bulkLoad, CloudNode, Collection, db } from "../../src/index.ts"
 import { bodyOf, type Cloud, look, once, Run, tagOf } from "./mutations.ts"
 import {
   collections,
@@ -190,19 +192,29 @@ const reuses: ReadonlyArray<readonly [string, Reuse]> = [
   ]
 ]
 
+/** The documents of a further node, whose gate for direct writes is `gate`. */
+const behind = Effect.fnUntraced(function* (
+  gate: Effect.Effect<CascadeGate, never, any>,
+  listed = collections
+) {
+  const options = { listen: address(7402), seeds: [address(7401)], collections: listed }
+  const part = NodePart.layer("gate", { database: Layer.succeed(CurrentCascadeGate, gate) })
+  const node = yield* Layer.build(Layer.provide(CloudNode.layer(Services, options), part))
+  return (yield* Effect.provide(RawDatabase, node)).documents
+})
+
 /** The documents of a node on which `between` comes after the check of the first write, and before its append. */
 const overtaken = Effect.fnUntraced(function* (cloud: Cloud, between: Step, listed = collections) {
-  const options = { listen: address(7402), seeds: [address(7401)], collections: listed }
-  const node = yield* Layer.build(CloudNode.layer(Services, options))
-  const host = yield* Effect.provide(Host.make("overtaken"), node)
-  const gate = yield* Effect.provideService(Gate.make(host), ReplicatedLog, {} as never)
   const overtake = yield* once(run(cloud, between))
-  host.installCascadeGate!({
+  const delayed = (gate: CascadeGate): CascadeGate => ({
     ...gate,
     run: (batch, next) =>
       gate.run(batch, (checked) => Effect.andThen(overtake, () => next(checked)))
   })
-  return (yield* Effect.provide(RawDatabase, node)).documents
+  return yield* behind(
+    Host.make("overtaken").pipe(Effect.flatMap(Gate.make), Effect.map(delayed)),
+    listed
+  )
 })
 
 const addChild = comments.add({ _id: "late", ticket: "ta" })
@@ -241,17 +253,9 @@ const comesAndGoes = Effect.fnUntraced(function* (cloud: Cloud) {
 })
 
 /** The documents of a node that neither checks nor cascades a direct write. */
-const unguarded = Effect.gen(function* () {
-  const options = { listen: address(7402), seeds: [address(7401)], collections }
-  const node = yield* Layer.build(CloudNode.layer(Services, options))
-  const host = yield* Effect.provide(Host.make("direct"), node)
-  host.installCascadeGate!({
-    appliesTo: () => false,
-    run: undefined as never,
-    expiring: (it) => it
-  })
-  return (yield* Effect.provide(RawDatabase, node)).documents
-})
+const unguarded = behind(
+  Effect.succeed({ appliesTo: () => false, run: undefined as never, expiring: (it) => it })
+)
 
 test("[RF9] the retry of a guarded add returns its id, also without the reference", function* (cloud) {
   yield* fill(cloud)

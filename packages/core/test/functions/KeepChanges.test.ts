@@ -3,7 +3,7 @@
 import { assert } from "@effect/vitest"
 import { Effect, Schema } from "effect"
 import { onPostgres } from "../../../harness/tags.ts"
-import { GetMove, SetMove } from "@distri/features/admin/MoveServices"
+import { GetMove, SetMove } from "@distri/features/admin/services/MoveServices"
 import { Backup, Collection, TakeBackup } from "../../src/index.ts"
 import { type Cloud, test } from "./mutations.ts"
 import { range } from "./topics.ts"

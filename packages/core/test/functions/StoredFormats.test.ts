@@ -4,11 +4,11 @@ import { date } from "@distri/store/value/Compare"
 import { assert, it } from "@effect/vitest"
 import { Effect, Layer, Schema } from "effect"
 import { OrderHistory, Orders, program, Shops } from "../../../harness/orders.ts"
-import { Extension } from "@distri/features/node/Extension"
+import * as NodePart from "@distri/features/node/NodePart"
 import { identify } from "@distri/features/declarations/records"
 import { References } from "@distri/database/node/references/references"
 import { originOf, uncheckedRestoreEntry } from "@distri/features/backup/staleEvidence"
-import { SetMove } from "@distri/features/admin/MoveServices"
+import { SetMove } from "@distri/features/admin/services/MoveServices"
 import { RawDatabase } from "@distri/database/node/RawDatabase"
 import { db } from "../../src/index.ts"
 import { bounded } from "./bounded.ts"
@@ -18,7 +18,7 @@ import { bodyOf, type Cloud, Items, test } from "./mutations.ts"
 const join = Effect.fnUntraced(function* (cloud: Cloud, options = {}) {
   let database!: Effect.Success<typeof RawDatabase>
   const expose = Layer.effectDiscard(Effect.map(RawDatabase, (own) => (database = own)))
-  yield* Effect.provideService(cloud.start(7402, options), Extension, expose as never)
+  yield* Effect.provide(cloud.start(7402, options), NodePart.layer("expose", { handlers: expose }))
   const { documents, host } = database
   return {
     state: () => host!.current(),

@@ -2,7 +2,7 @@
 import * as Packed from "@distri/store/value/Packed"
 import { assert, it } from "@effect/vitest"
 import { Arbitrary, Effect, Layer, Schema, Stream } from "effect"
-import { FindMatches } from "@distri/features/admin/BulkEditServices"
+import { FindMatches } from "@distri/features/admin/services/BulkEditServices"
 import { Collection, db, fuseRankings, Vector } from "../../src/index.ts"
 import { startClient } from "../../../harness/cloud.ts"
 import { makeNetwork } from "../../../harness/network.ts"

@@ -1,7 +1,7 @@
 /** A bounded collection, and what its tests do to it. */
 import { Effect, Layer, Schedule, Schema } from "effect"
 import { ApplyBound } from "@distri/features/bounds/BoundServices"
-import { Extension } from "@distri/features/node/Extension"
+import * as NodePart from "@distri/features/node/NodePart"
 import { Collection } from "../../src/index.ts"
 import { type Cloud } from "./mutations.ts"
 
@@ -48,6 +48,6 @@ export const exposed = Effect.fnUntraced(function* (
   let own: any
   const expose = Layer.effectDiscard(service.useSync((it: unknown) => (own = it)))
   yield* stop
-  yield* Effect.provideService(cloud.start(port, options), Extension, expose as never)
+  yield* Effect.provide(cloud.start(port, options), NodePart.layer("expose", { handlers: expose }))
   return own
 })

@@ -4,7 +4,7 @@ import { Context, Effect, Layer, Schedule, type Scope } from "effect"
 import { Albums, Api, fileOf, handlers, Me, Send } from "../../../harness/albums.ts"
 import { address, Base, startClient } from "../../../harness/cloud.ts"
 import { simulated } from "../../../harness/simulated.ts"
-import { Extension } from "@distri/features/node/Extension"
+import * as NodePart from "@distri/features/node/NodePart"
 import { FileRecords, KeepFreeMs } from "@distri/database/node/files/fileRecords"
 import { rawOf } from "@distri/database/node/RawDatabase"
 import { CloudNode, type CloudNodeOptions, Database } from "../../src/index.ts"
@@ -37,7 +37,7 @@ export const start = Effect.fnUntraced(function* (options: Partial<CloudNodeOpti
     Effect.context<never>(),
     (context) => (internals = context as typeof internals)
   )
-  const exposeInternals = Layer.succeed(Extension, Layer.effectDiscard(capture))
+  const exposeInternals = NodePart.layer("expose", { handlers: Layer.effectDiscard(capture) })
   const node = yield* CloudNode.layer(Api, {
     listen: address(1),
     collections: [Albums],

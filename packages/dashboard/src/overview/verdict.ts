@@ -1,9 +1,9 @@
 /** Derives the dashboard's health summary: whether writes work, and the cause and remedy of any problem. */
 import { usesExternalEngine, type Stats } from "@distri/features/monitoring/Stats"
-import type { WorkSummary } from "@distri/features/admin/Work"
+import type { WorkSummary } from "@distri/features/admin/services/Work"
 import { describeMissing } from "@distri/database/protocol/MissingIndexes"
 import * as SingleNode from "@distri/core/cloud/SingleNode"
-import { describeHold } from "@distri/features/admin/MoveServices"
+import { describeHold } from "@distri/features/admin/services/MoveServices"
 import { counted, duration, list, number, percent } from "../page/format.ts"
 import { sum } from "../page/series.ts"
 import { isNearlyFull } from "../page/space.ts"

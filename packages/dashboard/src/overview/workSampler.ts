@@ -3,7 +3,7 @@
  * are spaced and never overlap, and a poll does not wait long for its reply (DA9).
  */
 import type { Client } from "@distri/core/Client"
-import { SummarizeWork } from "@distri/features/admin/WorkflowServices"
+import { SummarizeWork } from "@distri/features/admin/services/WorkflowServices"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"

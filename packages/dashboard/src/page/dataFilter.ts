@@ -1,5 +1,5 @@
 /** The filter of a table: as JSON, and a row of controls that adds a condition to it. */
-import type { FieldShape } from "@distri/features/admin/EditServices"
+import type { FieldShape } from "@distri/features/admin/services/EditServices"
 import { h, type View } from "./dom.ts"
 import { isObject } from "./form.ts"
 import { localTime } from "./formControls.ts"

@@ -1,6 +1,6 @@
 /** What the page Data reads: the program's schemas, and results that follow the database. */
 import type { ReferenceInfo } from "@distri/features/upgrades/DataServices"
-import type { ProgramShapes } from "@distri/features/admin/EditServices"
+import type { ProgramShapes } from "@distri/features/admin/services/EditServices"
 import type { Change } from "../protocol/api.ts"
 import { redraw } from "./dom.ts"
 import { eventsOf, request, requestJson, sleep } from "./http.ts"

@@ -1,5 +1,5 @@
 /** One document as a form, which a node checks against the schema. It follows the database until the user types. */
-import type { FieldIssue } from "@distri/features/admin/EditServices"
+import type { FieldIssue } from "@distri/features/admin/services/EditServices"
 import type { Status } from "../protocol/api.ts"
 import { type Document, Following, type Shapes } from "./dataSource.ts"
 import { download, filesIn, filterHref, targetHref, valuesAt } from "./dataValues.ts"

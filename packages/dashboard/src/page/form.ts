@@ -1,5 +1,9 @@
 /** A form for a value of a known shape: a document, or the payload of a call. What it cannot lay out is edited as JSON. */
-import type { FieldIssue, FieldShape, ValueShape } from "@distri/features/admin/EditServices"
+import type {
+  FieldIssue,
+  FieldShape,
+  ValueShape
+} from "@distri/features/admin/services/EditServices"
 import { h, redraw, type View } from "./dom.ts"
 import { type FieldControl, controlFor } from "./formControls.ts"
 import { errorMessage } from "./widgets.ts"

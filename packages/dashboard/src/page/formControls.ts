@@ -1,5 +1,5 @@
 /** The control for each kind of field: how it shows a value, and how it reads one. */
-import type { FieldShape } from "@distri/features/admin/EditServices"
+import type { FieldShape } from "@distri/features/admin/services/EditServices"
 import { h, type View } from "./dom.ts"
 
 type Props = Parameters<typeof h>[1]

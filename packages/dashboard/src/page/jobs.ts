@@ -1,5 +1,5 @@
 /** The jobs of a queue, by state. An opened one shows its payload and cause, and can be steered. */
-import type { Job, JobState, WorkSummary } from "@distri/features/admin/Work"
+import type { Job, JobState, WorkSummary } from "@distri/features/admin/services/Work"
 import type { Json } from "../protocol/api.ts"
 import { h } from "./dom.ts"
 import { dateTime, number, waitReason } from "./format.ts"

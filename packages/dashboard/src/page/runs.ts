@@ -1,5 +1,5 @@
 /** The runs of a workflow. An opened one shows its steps, and can be cancelled, retried or deleted. */
-import type { Run, RunDetail, RunState, Step } from "@distri/features/admin/Work"
+import type { Run, RunDetail, RunState, Step } from "@distri/features/admin/services/Work"
 import type { Json } from "../protocol/api.ts"
 import { h, redraw, type View } from "./dom.ts"
 import { dateTime, elapsed, number } from "./format.ts"

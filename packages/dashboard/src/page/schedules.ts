@@ -1,5 +1,5 @@
 /** The schedules of a queue. An opened one shows its payload, and can be paused, resumed or deleted. */
-import type { JobSchedule } from "@distri/features/admin/Work"
+import type { JobSchedule } from "@distri/features/admin/services/Work"
 import type { Json } from "../protocol/api.ts"
 import { h } from "./dom.ts"
 import { dateTime, number } from "./format.ts"

@@ -1,5 +1,5 @@
 /** What the parts of the page "Work" share: its requests, actions, lists and cells. */
-import type { JobState, RunState } from "@distri/features/admin/Work"
+import type { JobState, RunState } from "@distri/features/admin/services/Work"
 import type { Json, Level } from "../protocol/api.ts"
 import type { ReadingService, SteeringService } from "../protocol/workServices.ts"
 import { h, redraw, type View } from "./dom.ts"

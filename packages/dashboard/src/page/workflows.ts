@@ -1,5 +1,5 @@
 /** The page "Work": space and backlog, and the tables of workflows, queues, cron jobs and held messages. */
-import type { WorkSummary } from "@distri/features/admin/Work"
+import type { WorkSummary } from "@distri/features/admin/services/Work"
 import type { Json, Status, Upkeep } from "../protocol/api.ts"
 import { h, type View } from "./dom.ts"
 import { bytes, counted, dateTime, duration, number, percent, time, waitReason } from "./format.ts"

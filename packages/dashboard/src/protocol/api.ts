@@ -1,14 +1,18 @@
 /** The JSON that the server sends and the page renders. */
 import type { CascadeStatus, MigrationStatus } from "@distri/features/upgrades/DataServices"
 import type { Diagnosis, StorageStats } from "@distri/features/monitoring/StatusServices"
-import type { WorkSummary } from "@distri/features/admin/Work"
+import type { WorkSummary } from "@distri/features/admin/services/Work"
 import type { BuildSummary, SlowQuery } from "@distri/database/protocol/IndexStats"
 import type { EngineServers } from "@distri/log/protocol/LogEngine"
 import type { CollectionInfo } from "@distri/rpc/wire/UpdateInfo"
 import type { PoolStats } from "@distri/rpc/threads/pure/ThreadLoads"
 import type { SupervisorStatus } from "./Supervisor.ts"
 
-export type { SentMail, UserDetails, UserSummary } from "@distri/features/admin/UserServices"
+export type {
+  SentMail,
+  UserDetails,
+  UserSummary
+} from "@distri/features/admin/services/UserServices"
 
 export type { Failure } from "@distri/features/monitoring/failures/FailureService"
 export type { GatheredFailures } from "@distri/core/operator/gatherFailures"

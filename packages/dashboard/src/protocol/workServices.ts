@@ -9,7 +9,7 @@ import {
   SteerQueue,
   SteerRun,
   SteerSchedule
-} from "@distri/features/admin/WorkflowServices"
+} from "@distri/features/admin/services/WorkflowServices"
 
 export const reading = [ListRuns, DescribeRun, ListJobs, ListSchedules]
 

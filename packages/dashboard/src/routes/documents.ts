@@ -8,7 +8,7 @@ import {
   fetchShapes,
   ifAvailable
 } from "@distri/core/operator/editing"
-import { describeEdit, type Edit } from "@distri/features/admin/EditServices"
+import { describeEdit, type Edit } from "@distri/features/admin/services/EditServices"
 import { ReadFile } from "@distri/functions/files/ReadFile"
 import { decodeUtf8 } from "@distri/rpc/codec/json/JsonCodec"
 import { OperatorName } from "@distri/core/operator/operatorName"

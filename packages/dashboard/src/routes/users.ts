@@ -13,7 +13,7 @@ import {
   ListUsers,
   LogOutUser,
   noAccounts
-} from "@distri/features/admin/UserServices"
+} from "@distri/features/admin/services/UserServices"
 import { ServiceNotFound } from "@distri/rpc/request/RpcError"
 import { badRequest, type Exchange, Problem, queryDecoder, type Route } from "@distri/gateway/Http"
 import * as Effect from "effect/Effect"

@@ -238,10 +238,7 @@ export class Database extends Context.Service<
   static readonly layer = (
     options: Options = {}
   ): Layer.Layer<Database, never, ReplicatedLog | Halt | SecureRandom.SecureRandom> =>
-    Layer.effect(
-      Database,
-      make(options).pipe(Effect.flatMap(withSpans), Effect.map(publicDatabase))
-    )
+    Layer.effect(Database, make(options))
 }
 
 const withSpans = (database: Database["Service"]) =>
@@ -359,7 +356,7 @@ const make = Effect.fnUntraced(function* (options: Options) {
   const openChanges = Watch.localChanges(watches.poll)
   const home = { onUse: missingIndexes.onDirectUse, scan: makeScan<never>(reads.read, openChanges) }
 
-  return Database.of({
+  const raw = Database.of({
     documents: withUseChecks(
       checkedDocuments<never>(
         guardReads<never>({
@@ -402,6 +399,9 @@ const make = Effect.fnUntraced(function* (options: Options) {
     follow: followRevisions(replica, external?.resident),
     digest: Effect.flatMap(replica.state, digestWith(yield* Pacer.make))
   })
+  const database = publicDatabase(yield* withSpans(raw))
+  yield* Effect.provideService(writes.cascadeGate.start, Database, database)
+  return database
 })
 
 const backupsOf = (

@@ -8,7 +8,6 @@ import type { Timeshare } from "@distri/rpc/admission/timeshare"
 import type { Shares } from "@distri/rpc/base/pure/Shares"
 import type { WriteError } from "../protocol/DatabaseError.ts"
 import type { GroupAt } from "./reads/aggregations.ts"
-import type { CascadeGate } from "./references/cascadeGate.ts"
 import type { Censuses } from "./upgrades/censuses.ts"
 import type { ExternalSlots } from "./writes/externalSlots.ts"
 import type { References } from "./references/references.ts"
@@ -21,7 +20,7 @@ import type { Slot } from "./replica/speculation.ts"
 import type { Throttle } from "./bounds/throttle.ts"
 import type { Triggers } from "./triggers/triggers.ts"
 import type { Warn } from "./replica/warnings.ts"
-import type { Reservation, PreviewHost } from "../protocol/transactionRequests.ts"
+import type { PreviewHost, Reservation } from "../protocol/transactionRequests.ts"
 import type { ReplicaReader } from "./replica/replica.ts"
 import type { RunCommit } from "./writes/groupedCommits.ts"
 
@@ -50,7 +49,6 @@ export interface FunctionHost extends ReplicaReader {
   readonly references: References
   /** @internal */
   readonly triggers: Triggers
-  readonly installCascadeGate?: (gate: CascadeGate) => void
   /** @internal */
   readonly throttle?: Throttle
   readonly censuses: Censuses

@@ -25,7 +25,7 @@ export const make = Effect.fnUntraced(function* (
   const random = yield* SecureRandom.SecureRandom
   const append = yield* Propose.make(replica, limits, pacer)
   const language = yield* LanguageGate.make(Propose.single(append, replica, pacer), replica)
-  const cascadeGate = yield* CascadeGate.makeSlot
+  const cascadeGate = yield* CascadeGate.makeLate
   const throttle = Throttle.make(yield* Clock.Clock)
   const single = Propose.single((batch) => propose(batch), replica, pacer)
 

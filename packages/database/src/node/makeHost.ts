@@ -86,7 +86,6 @@ export const makeHost = Effect.fnUntraced(function* (
     onUse: missingIndexes.onUse,
     warn: makeWarn(context),
     groupAt: (...args) => withClock(groupAt(...args)),
-    installCascadeGate: writes.cascadeGate.install,
     throttle: writes.throttle,
     // A serial mutation would bypass the hold.
     takeSlot: () => (writes.throttle.isHolding() ? undefined : speculation?.begin(limits)),

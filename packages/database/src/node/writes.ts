@@ -26,7 +26,7 @@ import { CurrentRequest, type Request } from "@distri/rpc/request/RequestContext
 import type { WriteError } from "../protocol/DatabaseError.ts"
 import type { Documents, WriteOptions } from "../protocol/Documents.ts"
 import type { FunctionHost } from "./FunctionHost.ts"
-import type { Slot } from "./references/cascadeGate.ts"
+import type { LateGate } from "./references/cascadeGate.ts"
 import * as Checks from "./checks.ts"
 import * as GeneratedKeys from "./upkeep/generatedKeys.ts"
 import type { Limits } from "./replica/limits.ts"
@@ -61,7 +61,7 @@ export interface Writes {
   readonly commit: FunctionHost["commit"]
   readonly enableLanguageFloor: FunctionHost["enableLanguageFloor"]
   readonly noteGeneratedKey: FunctionHost["noteGeneratedKey"]
-  readonly cascadeGate: Slot
+  readonly cascadeGate: LateGate
   readonly throttle: Throttle
   /** For remote callers only. */
   readonly openSession: (id?: string, timeout?: Duration.Input) => Effect.Effect<string, WriteError>

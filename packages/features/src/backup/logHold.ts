@@ -16,7 +16,7 @@ export const IsExempt = Context.Reference("@distri/core/IsExempt", { defaultValu
 const noLeader = Effect.fail(new Unavailable({ reason: "NoLeader" }))
 
 /** The log as the database sees it. */
-export const layer = (hold: LogHold) => {
+export const holdingLog = (hold: LogHold) => {
   const unlessHeld = <A, E>(request: Effect.Effect<A, E>) =>
     Effect.withFiber((fiber): Effect.Effect<A, E | Unavailable> =>
       hold.isHeld && !fiber.getRef(IsExempt) ? noLeader : request

@@ -5,7 +5,6 @@
  * lagging follower then has everything that was listed, unless the whole cloud has lost it. A listing
  * without the cloud's mark can show that the cloud is stale, but never that it is current (SO12).
  */
-import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import * as Schedule from "effect/Schedule"
@@ -16,6 +15,8 @@ import type { Database } from "@distri/database/node/Database"
 import { ReplicatedLog } from "@distri/log/protocol/ReplicatedLog"
 import { NameRegistry } from "@distri/rpc/nodes/NameRegistry"
 import { NodeTable } from "@distri/rpc/nodes/NodeTable"
+import { Storage } from "@distri/database/protocol/storage/Storage"
+import { refused, StorageError } from "@distri/database/protocol/storage/StorageError"
 import * as Archive from "./Archive.ts"
 import type { History } from "./History.ts"
 import * as ArchiveKeys from "./pure/ArchiveKeys.ts"
@@ -24,8 +25,6 @@ import type { LogArchive } from "./pure/LogArchive.ts"
 import { isEntryOf } from "./pure/LogTail.ts"
 import * as Staleness from "./pure/Staleness.ts"
 import type { Position } from "./pure/StoredBackups.ts"
-import { Storage } from "@distri/database/protocol/storage/Storage"
-import { refused, StorageError } from "@distri/database/protocol/storage/StorageError"
 import { dieWithAdvice } from "../node/dieWithAdvice.ts"
 import { cloudId, hasMark, withMark } from "./claim.ts"
 import type { LogHold } from "./logHold.ts"
@@ -37,9 +36,7 @@ export interface StaleCheck {
   /** Ends once the cloud is known to be current. Dies if it is stale. */
   readonly run: Effect.Effect<void, never, Database>
   /** Waits for `run`, but only briefly (SO8). Without a leader it returns, and the database waits instead. */
-  readonly beforeReady:
-    | ((hasCaughtUp: boolean) => Effect.Effect<void, never, Scope.Scope>)
-    | undefined
+  readonly beforeReady: (hasCaughtUp: boolean) => Effect.Effect<void, never, Scope.Scope>
   /** For a leader that cannot continue the stored log. A clone may be the cause, so this only sets `problem`. */
   readonly repeat: Effect.Effect<void, { readonly message: string }>
   /** For a node whose claim has failed. Dies if another storage has appeared, and shows that the cloud is stale. */
@@ -50,12 +47,6 @@ export interface StaleCheck {
   readonly problem: () => string | undefined
 }
 
-/** Gives `beforeReady` to the node's lifecycle. */
-export const BeforeReady = Context.Reference<StaleCheck["beforeReady"]>(
-  "@distri/core/BeforeReady",
-  { defaultValue: () => undefined }
-)
-
 interface Options extends Advice.Place {
   readonly abandon?: string | undefined
 }
@@ -65,7 +56,7 @@ const startWait = "5 seconds"
 /** For a node that never takes a backup. */
 export const none: StaleCheck = {
   run: Effect.asVoid(Evidence.caughtUp),
-  beforeReady: undefined,
+  beforeReady: () => Effect.void,
   repeat: Effect.void,
   ifReplaced: Effect.void,
   mayHaveServed: () => true,

@@ -1,7 +1,7 @@
 /** Adds to a node the background work of its bounded collections, and the services of `distri db keep`. */
+import * as SchemaAST from "effect/SchemaAST"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
-import * as SchemaAST from "effect/SchemaAST"
 import type { Any } from "@distri/database/collection/schema/Definition"
 import * as Bounds from "@distri/database/node/bounds/bounds"
 import * as Host from "@distri/functions/Host"
@@ -12,21 +12,17 @@ import { pathsOf, wrongBound } from "@distri/database/collection/schema/keep"
 import { isNumberAsText } from "@distri/database/collection/schema/textOrder"
 import { lowestAt } from "@distri/database/collection/schema/schemaFields"
 import { ApplyBound, ListBounds } from "./BoundServices.ts"
-import type { NodePart } from "../node/NodePart.ts"
 import { ActionRefused } from "../node/OperatorError.ts"
 import * as Survey from "../node/Survey.ts"
 import { apply } from "./apply.ts"
 import { keepTrimmed } from "./trimmer.ts"
+import type { NodePart, NodeSetup } from "../node/NodePart.ts"
 
-export const partsFor = (
-  collections: ReadonlyArray<Any> | undefined,
-  node: string
-): Array<NodePart> => {
-  const bounded = [...new Set([collections ?? []].flat())].filter((each) => each?.declaredBound)
-  if (bounded.length === 0) return []
+export const part = ({ collections, node }: NodeSetup): NodePart => {
+  const bounded = [...new Set(collections)].filter((each) => each?.declaredBound)
+  if (bounded.length === 0) return {}
   bounded.forEach(checkBound)
-  const handlers = Layer.unwrap(start(bounded, node)) as never
-  return [{ services: [ListBounds, ApplyBound], collections: [], handlers }]
+  return { services: [ListBounds, ApplyBound], handlers: Layer.unwrap(start(bounded, node)) }
 }
 
 const declaredBy = ({ declaredBound }: Any) => Bounds.describeBound(declaredBound!)
@@ -55,14 +51,14 @@ const start = Effect.fnUntraced(function* (bounded: ReadonlyArray<Any>, node: st
   }: (typeof ApplyBound.payloadSchema)["Type"]) {
     const definition = bounded.find((it) => it.collection === collection)
     if (definition === undefined)
-      return yield* Effect.fail(
-        `${node} declares no bound for "${collection}"; finish the deploy first`
-      )
+      return yield* new ActionRefused({
+        message: `${node} declares no bound for "${collection}"; finish the deploy first`
+      })
     const dissent = force || isDryRun ? [] : yield* findDissent(definition)
     if (dissent.length > 0)
-      return yield* Effect.fail(
-        `the bound of "${collection}" is not applied, because ${dissent.join(", ")}; finish the deploy first, or use --force`
-      )
+      return yield* new ActionRefused({
+        message: `the bound of "${collection}" is not applied, because ${dissent.join(", ")}; finish the deploy first, or use --force`
+      })
     return yield* apply(runners, definition, isDryRun)
   })
   return Layer.mergeAll(

@@ -1,9 +1,9 @@
-/** Adds to a node with triggers the service that lists them (TG9). */
+/** Lets a node take part in bringing triggers into force, and list its own (TG9). */
 import * as Arr from "effect/Array"
-import * as Effect from "effect/Effect"
-import * as Layer from "effect/Layer"
 import { identity } from "effect/Function"
 import type * as SchemaAST from "effect/SchemaAST"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
 import { findStoredExpiry } from "@distri/database/node/triggers/triggerGate"
 import { inForce, withRecord } from "@distri/database/node/triggers/triggerRecords"
 import type { Triggers } from "@distri/database/node/triggers/triggers"
@@ -17,15 +17,16 @@ import {
 } from "@distri/database/collection/schema/schemaFields"
 import { isStoredFile } from "@distri/database/protocol/StoredFile"
 import { builtInName, mapChildren } from "@distri/rpc/base/effectInternals"
-import type { NodePart } from "../node/NodePart.ts"
+import { Database } from "@distri/database/node/Database"
 import { ListTriggers } from "./TriggerServices.ts"
-import { makeSurvey } from "./records.ts"
+import type { NodePart, NodeSetup } from "../node/NodePart.ts"
+import { maintain, makeSurvey } from "./records.ts"
 
-export const partsFor = (triggers: Triggers, node: string): Array<NodePart> => {
-  if (triggers.all.length === 0) return []
+export const part = ({ node, triggers }: NodeSetup, isComputeOnly: boolean): NodePart => {
+  const beforeReady = () => Database.use(({ host }) => maintain(node, host!, isComputeOnly))
+  if (triggers.all.length === 0) return { beforeReady }
   for (const { history, source } of triggers.all) if (history) checkHistory(history, source)
-  const handlers = Layer.unwrap(start(triggers, node)) as never
-  return [{ services: [ListTriggers], collections: [], handlers }]
+  return { services: [ListTriggers], handlers: Layer.unwrap(start(triggers, node)), beforeReady }
 }
 
 const start = Effect.fnUntraced(function* (triggers: Triggers, node: string) {

@@ -6,9 +6,9 @@ import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Schema from "effect/Schema"
 import * as Service from "@distri/rpc/service/Service"
 import { requireCloudKey, requireNodeOrCloudKey } from "@distri/rpc/request/Access"
-import { bulkEditServices, ClassifyRows } from "../admin/BulkEditServices.ts"
-import { editServices } from "../admin/EditServices.ts"
-import { restoreServices } from "../admin/RestoreServices.ts"
+import { bulkEditServices, ClassifyRows } from "../admin/services/BulkEditServices.ts"
+import { editServices } from "../admin/services/EditServices.ts"
+import { restoreServices } from "../admin/services/RestoreServices.ts"
 import { ActionRefused } from "../node/OperatorError.ts"
 
 /** @category models */

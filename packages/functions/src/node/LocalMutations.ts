@@ -126,3 +126,7 @@ const makeServices = () => {
     return byName.get(name) as Service.Any
   }
 }
+
+/** `make` at the first use, for background work that most nodes never do. */
+export const makeLazily = ({ context }: { readonly context: Context.Context<never> }) =>
+  Effect.cached(Effect.uninterruptible(Effect.setContext(make, context as never)))

@@ -1,4 +1,4 @@
-/** The option `limit` of a service. A definition only records it; the node enforces it (`features/limits/limiter.ts`). */
+/** The option `limit` of a service. A definition only records it; the node enforces it (`features/limits/part.ts`). */
 import * as Context from "effect/Context"
 import type * as Duration from "effect/Duration"
 import type * as Effect from "effect/Effect"

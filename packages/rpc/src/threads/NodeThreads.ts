@@ -1,7 +1,7 @@
 /** Finds a node's threaded services, makes their threads the slots of admission control (TH2), and reports them. */
 import * as Effect from "effect/Effect"
-import * as Fiber from "effect/Fiber"
 import * as Layer from "effect/Layer"
+import type * as Context from "effect/Context"
 import { PeerIdentity } from "../request/Access.ts"
 import { SlotsByService } from "../admission/slotsByService.ts"
 import type { SharedSlots } from "../admission/pure/AdmissionState.ts"
@@ -16,9 +16,11 @@ export interface PoolInfo {
   replaced: number
 }
 
-/** Reads the handlers from the running fiber. Not an effect, so that a node without threads takes no step more. */
-export const find = (services: ReadonlyMap<string, Service.Any>) => {
-  const { context } = Fiber.getCurrent()!
+/** `context` has the handlers. `part` is a `NodePart`. */
+export const find = (
+  services: ReadonlyMap<string, Service.Any>,
+  context: Context.Context<never>
+) => {
   const slotsByPool = new Map<PoolInfo, SharedSlots>()
   const slotsByService = new Map<string, SharedSlots>()
   for (const [name, { key }] of services) {
@@ -28,7 +30,7 @@ export const find = (services: ReadonlyMap<string, Service.Any>) => {
     slotsByPool.set(pool, slots)
     slotsByService.set(name, slots)
   }
-  if (slotsByPool.size === 0) return { slotsByService, parts: [] }
+  if (slotsByPool.size === 0) return { slotsByService, part: {} }
 
   const report = Effect.gen(function* () {
     const seesAll = (yield* PeerIdentity)._tag === "Node" || (yield* CurrentRequest).isOperator
@@ -48,10 +50,7 @@ export const find = (services: ReadonlyMap<string, Service.Any>) => {
     ThreadStats.toLayer(() => report),
     Layer.succeed(SlotsByService, slotsByService)
   )
-  return {
-    slotsByService,
-    parts: [{ services: [ThreadStats], collections: [], handlers }]
-  }
+  return { slotsByService, part: { services: [ThreadStats], handlers } }
 }
 
 export const usageOf = ({

@@ -5,7 +5,7 @@
  * while no fault touches the node.
  */
 import * as Consumers from "@distri/features/topics/ConsumerServices"
-import * as Workflows from "@distri/features/admin/WorkflowServices"
+import * as Workflows from "@distri/features/admin/services/WorkflowServices"
 import { Database } from "@distri/database/node/Database"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"

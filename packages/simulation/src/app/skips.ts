@@ -1,5 +1,5 @@
 /** Sets the clocks of a run ahead without harming the jobs and schedules that are under way (SIM79). */
-import { SteerSchedule } from "@distri/features/admin/WorkflowServices"
+import { SteerSchedule } from "@distri/features/admin/services/WorkflowServices"
 import type { Database } from "@distri/database/node/Database"
 import { asSystem } from "@distri/functions/System"
 import type { State } from "@distri/store/state/State"

@@ -6,8 +6,8 @@
  * Call this only while no fault touches the node; see `operator.ts`.
  */
 import * as Consumers from "@distri/features/topics/ConsumerServices"
-import type { Job, JobState, Run, RunDetail } from "@distri/features/admin/Work"
-import * as Workflows from "@distri/features/admin/WorkflowServices"
+import type { Job, JobState, Run, RunDetail } from "@distri/features/admin/services/Work"
+import * as Workflows from "@distri/features/admin/services/WorkflowServices"
 import type { Database } from "@distri/database/node/Database"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"

@@ -1,6 +1,6 @@
 /** The nodes and the writer of the archive simulation. */
 import { Client, CloudNode, Collection, Database, db, Disk, Mutation, Storage } from "@distri/core"
-import { Extension } from "@distri/features/node/Extension"
+import * as NodePart from "@distri/features/node/NodePart"
 import type { State } from "@distri/store/state/State"
 import { Cause, Context, DateTime, Effect, Layer, Schema } from "effect"
 import { RpcGroup } from "effect/rpc"
@@ -79,7 +79,7 @@ export const node = (
   }).pipe(
     Layer.provide([
       save,
-      Layer.succeed(Extension, observe),
+      NodePart.layer("expose", { handlers: observe }),
       Layer.succeed(RenewalMs, renewalMs),
       Layer.effectDiscard(backup === undefined ? Effect.void : saveBackup(backup))
     ]),

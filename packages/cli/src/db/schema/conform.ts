@@ -4,7 +4,7 @@
  * Nothing is guessed: what cannot be converted without loss stays, and a node refuses it. A name or a value that an
  * earlier schema accepts stays too, because only its upgrade knows what it means. Only a vector is stored with loss.
  */
-import type { Form, StoredType, StoredTypes } from "@distri/features/admin/StoredTypes"
+import type { Form, StoredType, StoredTypes } from "@distri/features/admin/services/StoredTypes"
 import { own } from "@distri/store/filter/Path"
 import { quantize } from "@distri/store/vector/Vector"
 import * as Base64 from "@distri/store/value/Base64"

@@ -1,5 +1,5 @@
 /** Finds the field of a schema that a name in a file stands for, and the type in which a CSV column is read. */
-import type { Form, StoredType, StoredTypes } from "@distri/features/admin/StoredTypes"
+import type { Form, StoredType, StoredTypes } from "@distri/features/admin/services/StoredTypes"
 import { memoize } from "effect/Function"
 import type { Type } from "../../formats/csvTypes.ts"
 import { lettersOf } from "../../formats/names.ts"

@@ -1,6 +1,6 @@
 /** Finds the paths of a filter that a schema lacks, and the operands of a type that their field cannot have (CM21). */
 import { similarName } from "@distri/rpc/base/similarName"
-import type { StoredType } from "@distri/features/admin/StoredTypes"
+import type { StoredType } from "@distri/features/admin/services/StoredTypes"
 import * as Filter from "@distri/store/filter/Filter"
 import { isObject } from "@distri/store/value/Compare"
 import type { Fields, Value } from "@distri/store/value/Value"

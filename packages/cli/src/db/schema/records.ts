@@ -9,7 +9,7 @@ import {
   DescribeDocuments,
   type StoredType,
   type StoredTypes
-} from "@distri/features/admin/StoredTypes"
+} from "@distri/features/admin/services/StoredTypes"
 import { offers } from "@distri/rpc/wire/UpdateInfo"
 import { AddressFlag, clientLayer, discover, discoverViews } from "../../terminal/Connection.ts"
 import type { LocatedDocument } from "../../formats/jsonRecords.ts"

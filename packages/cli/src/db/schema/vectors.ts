@@ -1,5 +1,5 @@
 /** Converts the lists of numbers that stand for vectors in a document, an update or a filter (VE9). */
-import type { StoredType } from "@distri/features/admin/StoredTypes"
+import type { StoredType } from "@distri/features/admin/services/StoredTypes"
 import { quantize } from "@distri/store/vector/Vector"
 import { isObject } from "@distri/store/value/Compare"
 import type { Fields, Value } from "@distri/store/value/Value"

@@ -6,9 +6,9 @@ import * as BackupService from "@distri/features/backup/BackupService"
 import { ConsumerServices } from "@distri/features/topics/ConsumerServices"
 import { DataServices } from "@distri/features/upgrades/DataServices"
 import { ListFailures } from "@distri/features/monitoring/failures/FailureService"
-import { GetMove, SetMove, TakeMoveCopy } from "@distri/features/admin/MoveServices"
-import { UserServices } from "@distri/features/admin/UserServices"
-import { WorkflowServices } from "@distri/features/admin/WorkflowServices"
+import { GetMove, SetMove, TakeMoveCopy } from "@distri/features/admin/services/MoveServices"
+import { UserServices } from "@distri/features/admin/services/UserServices"
+import { WorkflowServices } from "@distri/features/admin/services/WorkflowServices"
 import type { CloudNodeOptions } from "./CloudNodeOptions.ts"
 
 const operatorServices = WorkflowServices.merge(ConsumerServices, DataServices, UserServices).add(

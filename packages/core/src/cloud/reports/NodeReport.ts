@@ -21,8 +21,6 @@ import {
 } from "@distri/rpc/wire/UpdateInfo"
 import { loadChanged } from "./pure/UpdateSchedule.ts"
 
-export { detailedStats, layerStats, StatsSource } from "./statusHandlers.ts"
-
 /**
  * Records a report received from the node `from`. Drops the report if it describes another node.
  *

@@ -25,7 +25,7 @@ import {
 import { StatsService } from "@distri/features/monitoring/StatsService"
 import type { Server } from "@distri/rpc/server/Server"
 import { type Detailed, Stats } from "@distri/features/monitoring/Stats"
-import { SummarizeWork } from "@distri/features/admin/WorkflowServices"
+import { SummarizeWork } from "@distri/features/admin/services/WorkflowServices"
 import { CurrentRequest } from "@distri/rpc/request/RequestContext"
 
 /** Supplies the handlers with their data, once the node is assembled. @category services */

@@ -10,8 +10,6 @@
  * A handler that rejects a request commits nothing, so no condition checks that its reads are still
  * current. The rejection must be correct even if other writes came between those reads.
  */
-import type { SingleOperation } from "@distri/store/command/Command"
-import type { InvalidDocument } from "@distri/store/command/Refusal"
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
 import * as DateTime from "effect/DateTime"
@@ -23,7 +21,9 @@ import * as Random from "effect/Random"
 import * as Record from "effect/Record"
 import * as Schema from "effect/Schema"
 import * as Struct from "effect/Struct"
-import * as Collections from "@distri/features/declarations/collections"
+import type { SingleOperation } from "@distri/store/command/Command"
+import type { InvalidDocument } from "@distri/store/command/Refusal"
+import { ensure } from "@distri/features/declarations/part"
 import * as Collection from "@distri/database/collection/Collection"
 import { DocumentDecodeError } from "@distri/database/collection/schema/CollectionError"
 import { Database } from "@distri/database/node/Database"
@@ -33,8 +33,8 @@ import { LogMember } from "@distri/log/protocol/LogMember"
 import { Unavailable } from "@distri/log/protocol/ReplicatedLog"
 import { PeerIdentity } from "@distri/rpc/request/Access"
 import { redirectAmbiguous, redirectUnavailable } from "@distri/database/node/replica/redirect"
-import { ExpiresMs } from "../Grant.ts"
 import { PeerId } from "@distri/rpc/transport/PeerId"
+import { ExpiresMs } from "../Grant.ts"
 import { Addresses, ConnectRequest, type DatabaseError } from "../Protocol.ts"
 import { CatalogEntry, GrantId, GrantStatus, PeerName, ResourceRequest } from "../Records.ts"
 import { Signed } from "../Signed.ts"
@@ -167,7 +167,7 @@ export class Directory extends Context.Service<
       // `time` is optional in the type only: `Database.layer` provides it.
       const { documents, host, time = Clock.currentTimeMillis } = yield* Database
       const { local } = yield* LogMember
-      const creationFiber = yield* Collections.ensure(Object.values(collections))
+      const creationFiber = yield* ensure(Object.values(collections))
       // A document that does not decode fails the read, because a grant, name or key must not look absent.
       const clients = Record.map(collections, (collection: Collection.Any) =>
         Collection.over(documents, collection)

@@ -13,8 +13,9 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import type * as Rpc from "effect/rpc/Rpc"
 import * as RpcGroup from "effect/rpc/RpcGroup"
-import { buildInNode } from "@distri/features/node/Extension"
 import { Overloaded } from "@distri/rpc/request/RpcError"
+import type { PeerId } from "@distri/rpc/transport/PeerId"
+import * as NodePart from "@distri/features/node/NodePart"
 import { answerPeer, connectPeer } from "./signalling.ts"
 import { publish } from "./catalog.ts"
 import { currentPeer, Directory, monotonicMs } from "./Directory.ts"
@@ -31,7 +32,6 @@ import * as Relay from "./relay.ts"
 import { denyRequest, requestViews } from "./requests.ts"
 import { Vault } from "./Vault.ts"
 import { RateLimited } from "../PeerError.ts"
-import type { PeerId } from "@distri/rpc/transport/PeerId"
 import { currentPeerLimits } from "../PeerLimits.ts"
 import type { Cryptography } from "../PeerPlatform.ts"
 import * as Protocol from "../Protocol.ts"
@@ -95,12 +95,18 @@ export class PeerServices extends Services {
     Rpc.ToHandler<RpcGroup.Rpcs<typeof Services>>,
     never,
     Cryptography
-  > = buildInNode(
-    Layer.merge(Handlers, Relay.layer).pipe(
-      Layer.provide(Vault.layer),
-      Layer.provide(Directory.layer)
+  > = Layer.unwrap(
+    // The handlers need the node's database, so they exist only inside the node, whatever the type says.
+    Effect.map(Effect.context<Cryptography>(), (context) =>
+      NodePart.layer("peers", {
+        handlers: Layer.merge(Handlers, Relay.layer).pipe(
+          Layer.provide(Vault.layer),
+          Layer.provide(Directory.layer),
+          Layer.provide(Layer.succeedContext(context))
+        )
+      })
     )
-  )
+  ) as never
 }
 
 /** Limits the calls of each peer on this node to `perMinute`, in fixed windows. */

@@ -27,8 +27,8 @@ import {
   EditRefused,
   FindMatches,
   type Load
-} from "../BulkEditServices.ts"
-import { type Mode, Replay } from "../RestoreServices.ts"
+} from "../services/BulkEditServices.ts"
+import { type Mode, Replay } from "../services/RestoreServices.ts"
 import type { DryRuns } from "./dryRuns.ts"
 import { addTogether, preloadFor, type Trace, writeEach } from "./loads.ts"
 import { asOperator, editMatches } from "./operatorWrites.ts"

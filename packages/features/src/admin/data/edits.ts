@@ -32,7 +32,7 @@ import {
   Edit,
   EditDocument,
   NoteEdit
-} from "../EditServices.ts"
+} from "../services/EditServices.ts"
 import * as BulkEdits from "./bulkEdits.ts"
 import * as DryRuns from "./dryRuns.ts"
 import { findIssues } from "./misfits.ts"

@@ -13,8 +13,8 @@ import { IsAwaited } from "@distri/functions/references/awaited"
 import { preload } from "@distri/functions/stored/preload"
 import { sourceOf } from "@distri/functions/stored/scan"
 import { GivesWay } from "@distri/functions/transaction/triggers"
-import type { Absent, Clash, Load } from "../BulkEditServices.ts"
-import type { Edit } from "../EditServices.ts"
+import type { Absent, Clash, Load } from "../services/BulkEditServices.ts"
+import type { Edit } from "../services/EditServices.ts"
 import { editOne, toAdd } from "./operatorWrites.ts"
 
 /** What the last run of a block has met. The stored outcome has no room for it. */

@@ -10,7 +10,7 @@ import type * as Collection from "@distri/database/collection/Collection"
 import { decodeCopy } from "@distri/database/collection/schema/decodeCopy"
 import { schemaAt } from "@distri/database/collection/schema/schemaFields"
 import { similarName } from "@distri/rpc/base/similarName"
-import type { FieldIssue } from "../EditServices.ts"
+import type { FieldIssue } from "../services/EditServices.ts"
 
 const issuesMax = 20
 const messageMaxLength = 300

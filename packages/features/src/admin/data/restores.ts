@@ -33,7 +33,7 @@ import { noCorrection, scan, sourceOf } from "@distri/functions/stored/scan"
 import type { Applied } from "@distri/functions/transaction/apply"
 import { CurrentTransaction, type Transaction } from "@distri/functions/transaction/Transaction"
 import { TriggerWrites } from "@distri/functions/transaction/triggers"
-import type { EditByFilter, EditDocuments, EditRefused } from "../BulkEditServices.ts"
+import type { EditByFilter, EditDocuments, EditRefused } from "../services/BulkEditServices.ts"
 import {
   changedFields,
   MeasureRoom,
@@ -44,7 +44,7 @@ import {
   RestoreDocuments,
   RestoreSchedules,
   type Rows
-} from "../RestoreServices.ts"
+} from "../services/RestoreServices.ts"
 import { unpackAs } from "./unpack.ts"
 import { toStored } from "./wholeDocuments.ts"
 

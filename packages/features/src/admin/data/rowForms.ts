@@ -39,7 +39,7 @@ import {
   EditRefused,
   Row,
   type RowForm
-} from "../BulkEditServices.ts"
+} from "../services/BulkEditServices.ts"
 import { resetValueOf } from "./loads.ts"
 import { unpackAs } from "./unpack.ts"
 import { upgraded } from "./wholeDocuments.ts"

@@ -7,7 +7,7 @@ import { isStoredFile } from "@distri/database/protocol/StoredFile"
 import * as Parts from "@distri/rpc/codec/values/Parts"
 import { defaultBytesCodec } from "@distri/rpc/service/serviceOptions"
 import * as Service from "@distri/rpc/service/Service"
-import type { FieldShape, ProgramShapes, ValueShape } from "../EditServices.ts"
+import type { FieldShape, ProgramShapes, ValueShape } from "../services/EditServices.ts"
 import { builtInName, isDateText } from "@distri/rpc/base/effectInternals"
 
 export const describeProgram = (

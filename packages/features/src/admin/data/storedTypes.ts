@@ -7,7 +7,7 @@ import type * as Collection from "@distri/database/collection/Collection"
 import { chainOf, stepOf } from "@distri/database/collection/schema/Step"
 import { dimensionsIn } from "@distri/database/collection/schema/vectorFields"
 import { declarationName } from "@distri/rpc/codec/Shape"
-import { DescribeDocuments, type StoredType, type StoredTypes } from "../StoredTypes.ts"
+import { DescribeDocuments, type StoredType, type StoredTypes } from "../services/StoredTypes.ts"
 
 export const layer = (collections: ReadonlyArray<Collection.Any>) =>
   DescribeDocuments.toLayer(({ collection }) =>

@@ -8,7 +8,7 @@ import { defaultIdOf, hasDefaultId } from "@distri/database/collection/defaults/
 import { complete, valueAt } from "@distri/database/collection/schema/schemaDefaults"
 import { currentForm } from "@distri/database/collection/upgrades/currentForm"
 import { chainOf, withMissing } from "@distri/database/collection/schema/Step"
-import { DocumentMisfit, type FieldIssue } from "../EditServices.ts"
+import { DocumentMisfit, type FieldIssue } from "../services/EditServices.ts"
 import { findIssues, isTooLarge, misspelled, tooLarge } from "./misfits.ts"
 
 /** What the operator types is new if it can be. A backup has stored documents. An import may have either. */

@@ -8,7 +8,6 @@
  *   set, and finds the node in the context of the fiber that logs. It ignores a fiber that belongs to no node.
  * - The node also wraps the loggers in that set. It records no failures from a worker or route that provides a
  *   different set.
- * - This builds contexts and not layers, which would change the order of events for existing seeds.
  */
 import * as Cause from "effect/Cause"
 import * as Clock from "effect/Clock"

@@ -1,10 +1,10 @@
-/** Gives a node its `Topics`. Until the cloud has an event or a consumer, that starts no fiber. */
+/** Gives a node its `Topics`, and the services that steer consumers. Until the cloud has an event or a consumer, that starts no fiber. */
 import * as Context from "effect/Context"
-import * as Effect from "effect/Effect"
 import * as FiberSet from "effect/FiberSet"
 import * as Latch from "effect/Latch"
-import * as Layer from "effect/Layer"
 import * as Result from "effect/Result"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
 import * as Tree from "@distri/store/tree/Tree"
 import { Halt } from "@distri/rpc/base/Halt"
 import type { ReplicatedLog } from "@distri/log/protocol/ReplicatedLog"
@@ -14,14 +14,19 @@ import { jsonText } from "@distri/rpc/codec/json/jsonText"
 import * as Tracing from "@distri/rpc/wire/Tracing"
 import * as Limits from "@distri/functions/limits"
 import { queriesFor, type Services } from "@distri/functions/node/serve"
-import * as Consumer from "./consumer.ts"
 import * as Host from "@distri/functions/Host"
-import { addEvent, consumers, Events } from "./storage.ts"
 import { type Definition, Topics } from "@distri/functions/Topics"
+import * as Consumer from "./consumer.ts"
+import { addEvent, consumers, Events } from "./storage.ts"
 import * as Upkeep from "./upkeep.ts"
+import { type NodePart, type NodeSetup, servicesOf } from "../node/NodePart.ts"
+import * as Consumers from "./ConsumerServices.ts"
 
-/** `offered`: the services of the node. */
-export const layer = (node: string, offered: Services) => Layer.effect(Topics, make(node, offered))
+export const part = ({ node, services }: NodeSetup): NodePart => ({
+  services: servicesOf(Consumers.ConsumerServices),
+  provides: Layer.effect(Topics, make(node, services)),
+  handlers: Consumers.layer(node)
+})
 
 const make = Effect.fnUntraced(function* (node: string, offered: Services) {
   const host = yield* Host.make(node)

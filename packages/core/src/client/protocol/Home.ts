@@ -1,9 +1,5 @@
-/**
- * Provides the `Client` of a node's handlers. `client` is above this folder, so it registers the layer when
- * it is loaded. A program that never loads it has no handler that could ask for one.
- */
+/** Tells a client in the process of a node about that node. */
 import * as Context from "effect/Context"
-import type * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Layer from "effect/Layer"
 import type { Gate } from "@distri/database/caller/Gate"
 import { NodeTable } from "@distri/rpc/nodes/NodeTable"
@@ -45,13 +41,3 @@ export const layerHome = (home: Home) =>
     Home,
     NodeTable.useSync((table) => ({ ...home, table }))
   )
-
-type LayerFor = (
-  home: Home
-) => Layer.Layer<never, never, NodeTable | Transport | SecureRandom.SecureRandom>
-
-let registered: LayerFor = () => Layer.empty
-
-export const register = (layerFor: LayerFor): void => void (registered = layerFor)
-
-export const layer: LayerFor = (home) => registered(home)

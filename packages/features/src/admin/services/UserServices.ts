@@ -8,7 +8,7 @@ import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Schema from "effect/Schema"
 import * as Service from "@distri/rpc/service/Service"
 import { requireCloudKey } from "@distri/rpc/request/Access"
-import { ActionRefused } from "../node/OperatorError.ts"
+import { ActionRefused } from "../../node/OperatorError.ts"
 
 /** There is no such account or session. @category errors */
 export class AccountNotFound extends Schema.TaggedError<AccountNotFound>()("AccountNotFound", {

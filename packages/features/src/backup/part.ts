@@ -1,9 +1,10 @@
-/** Gives a node its storage, and runs what belongs to that in the background (SO8). */
-import type * as Clock from "effect/Clock"
-import * as Effect from "effect/Effect"
-import * as Layer from "effect/Layer"
+/** Adds to a node its backups and its storage, and runs what belongs to that in the background (SO8). */
 import * as Schedule from "effect/Schedule"
 import * as Stream from "effect/Stream"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import * as Context from "effect/Context"
+import * as Clock from "effect/Clock"
 import { Halt } from "@distri/rpc/base/Halt"
 import { monotonicMs, monotonicMsOf } from "@distri/rpc/base/monotonicMs"
 import { makeWarnOnce } from "@distri/rpc/base/Options"
@@ -13,32 +14,64 @@ import { NodeStorage } from "@distri/database/protocol/storage/NodeStorage"
 import { Storage, unlessSimulated } from "@distri/database/protocol/storage/Storage"
 import { isNotFound, refused, StorageError } from "@distri/database/protocol/storage/StorageError"
 import { storageUnderDev, type UnderDev } from "@distri/database/protocol/storage/underDev"
+import * as Files from "@distri/functions/files/node"
+import type { Any } from "@distri/database/collection/Collection"
+import type * as Service from "@distri/rpc/service/Service"
+import { CurrentTail } from "@distri/database/node/replica/replica"
+import { CurrentStart } from "@distri/rpc/base/StartProgress"
 import * as History from "./History.ts"
 import { LogTail } from "./pure/LogTail.ts"
 import * as StoredBackups from "./pure/StoredBackups.ts"
 import { StorageStats } from "../monitoring/StatusServices.ts"
 import * as Backups from "./backups.ts"
 import { type Claim, claim, type Claims, clockKey, RenewalMs, withMark } from "./claim.ts"
-import type { LogHold } from "./logHold.ts"
 import { isSchedule, type StorageOptions } from "./options.ts"
 import * as Shipper from "./shipper.ts"
 import * as StaleCheck from "./staleCheck.ts"
+import type { NodePart, NodeSetup } from "../node/NodePart.ts"
+import * as BackupService from "./BackupService.ts"
+import { holdingLog, type LogHold } from "./logHold.ts"
 
 const dayMs = 24 * 3_600_000
 
-/** The replica fills it from its first entry on, so it is made before the database. */
-export const tailFor = ({ backup }: StorageOptions, maxBytes: number, clock: Clock.Clock) =>
-  isSchedule(backup) && backup.continuous
-    ? new LogTail(maxBytes, () => monotonicMsOf(clock))
-    : undefined
+/** Only a node with files or scheduled backups opens its storage. */
+export const usesStorage = (
+  services: Iterable<Service.Any>,
+  { backup, collections }: StorageOptions & { readonly collections?: ReadonlyArray<Any> }
+) => Files.areUsedBy(services, collections) || isSchedule(backup)
 
-/** Undefined for a node that never takes a backup, and so makes no `StaleCheck`. */
-export const holdFor = ({ backup, voter }: StorageOptions): LogHold | undefined =>
-  isSchedule(backup) && voter !== false ? { isHeld: false } : undefined
+/** `logBytes` limits the entries that wait for their upload. */
+export const part = (
+  { collections, context, node, services }: NodeSetup,
+  options: StorageOptions,
+  logBytes: number
+): NodePart => {
+  const { backup, voter } = options
+  const handlers = BackupService.layer
+  if (!usesStorage(services.values(), { backup, collections }))
+    return { services: [BackupService.TakeBackup], handlers }
+  const clock = Context.get(context, Clock.Clock)
+  // The replica fills the tail from its first entry on.
+  const tail =
+    isSchedule(backup) && backup.continuous
+      ? new LogTail(logBytes, () => monotonicMsOf(clock))
+      : undefined
+  // A node that never takes a backup makes no `StaleCheck`.
+  const hold = isSchedule(backup) && voter !== false ? { isHeld: false } : undefined
+  return {
+    services: [BackupService.TakeBackup, StorageStats],
+    database: Layer.merge(Layer.succeed(CurrentTail, tail), hold ? holdingLog(hold) : Layer.empty),
+    provides: Layer.provide(Layer.unwrap(start(node, options, tail, hold)), storageOf(options)),
+    handlers,
+    beforeReady: Effect.fnUntraced(function* (hasCaughtUp) {
+      const start = yield* CurrentStart
+      if (hold) start.stage = Effect.succeed({ doing: "waits for its storage", isWork: false })
+      yield* (yield* Stale).beforeReady(hasCaughtUp)
+    })
+  }
+}
 
-/** Provides `NodeStorage`, and the handler of `StorageStats`. */
-export const layer = (node: NodeId, options: StorageOptions, tail?: LogTail, hold?: LogHold) =>
-  Layer.provide(Layer.unwrap(start(node, options, tail, hold)), storageOf(options))
+const Stale = Context.Service<StaleCheck.StaleCheck>("@distri/core/backup/StaleCheck")
 
 export const storageOf = (options: StorageOptions & UnderDev): Layer.Layer<Storage> => {
   const storage = options[storageUnderDev]?.(options.storage) ?? options.storage
@@ -124,8 +157,7 @@ const start = Effect.fnUntraced(function* (
   )
 
   const stats = yield* report(node, () => stale.problem() ?? problem(), backups, shipper)
-  const beforeReady = Layer.succeed(StaleCheck.BeforeReady, stale.beforeReady)
-  return Layer.mergeAll(Layer.succeed(NodeStorage, storage), stats, beforeReady)
+  return Layer.mergeAll(Layer.succeed(NodeStorage, storage), stats, Layer.succeed(Stale, stale))
 })
 
 /** Registers the gauges, and returns the handler of `StorageStats`. */

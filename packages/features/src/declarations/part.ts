@@ -1,7 +1,7 @@
 /** Brings the collections that a node declares (see `CloudNodeOptions.collections`) into force before it is ready. */
-import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Latch from "effect/Latch"
+import * as Effect from "effect/Effect"
 import * as Collection from "@distri/database/collection/Collection"
 import { relaxBound } from "@distri/database/node/bounds/bounds"
 import { lacksRoomForIndex } from "@distri/database/node/upkeep/buildSteps"
@@ -12,33 +12,43 @@ import * as Host from "@distri/functions/Host"
 import { Halt } from "@distri/rpc/base/Halt"
 import { CurrentStart, describeStep, type Step } from "@distri/rpc/base/StartProgress"
 import { transportOf } from "@distri/rpc/transport/Transport"
-import { DenyListEntries } from "../admin/AccessServices.ts"
-import * as NodePart from "../node/NodePart.ts"
-import { isAdmitted } from "./records.ts"
+import { DenyListEntries } from "../admin/services/AccessServices.ts"
+import { identify, isAdmitted } from "./records.ts"
 import * as Release from "./release.ts"
 import * as Retirement from "./retirement.ts"
 import { throughOutages } from "./throughOutages.ts"
 import { dieWithAdvice } from "../node/dieWithAdvice.ts"
+import type { NodePart, NodeSetup } from "../node/NodePart.ts"
+import { ListDeclarations } from "./DeclarationServices.ts"
 
 /** After this long, a node of an admitted release serves, even if an index is still being built. */
 const buildTimeout = "30 seconds"
+
+export const part = (setup: NodeSetup, confirmExpiry: string = ""): NodePart => {
+  const all = [...setup.collections, ...setup.libraryCollections]
+  return {
+    services: [ListDeclarations],
+    handlers: ListDeclarations.toLayer(() =>
+      Effect.sync(() => all.map((each) => identify(setup, each).id))
+    ),
+    beforeReady: (hasCaughtUp) => createCollections(setup.node, all, hasCaughtUp, confirmExpiry)
+  }
+}
 
 /**
  * Waits for the declared collections if the node has caught up (CL32). Otherwise the log has no leader, and services
  * that need no database must not wait for one: only writes to the listed collections wait, and a refusal stops the
  * node later.
  */
-export const createCollections = Effect.fnUntraced(function* (
+const createCollections = Effect.fnUntraced(function* (
   name: string,
-  declared: ReadonlyArray<Collection.Any>,
+  all: ReadonlyArray<Collection.Any>,
   hasCaughtUp: boolean,
-  confirmExpiry: string = ""
+  confirmExpiry: string
 ) {
   // Start creating the deny list before clients can use up the limit on collections. Only a transport that
   // authenticates (`isProven`) gives clients names that could be denied.
   if ((yield* transportOf("a CloudNode")).isProven === true) yield* ensure([DenyListEntries])
-  // A JavaScript caller may pass a single collection, which is a class, instead of an array.
-  const all = [declared, ...NodePart.provided().map((part) => part.collections)].flat()
   if (all.length === 0) return
   const host = yield* Host.make(name)
   const confirmed = confirmExpiry.split(",").map((each) => each.trim())

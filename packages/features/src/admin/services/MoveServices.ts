@@ -24,8 +24,8 @@ import { timeLeft } from "@distri/rpc/request/RequestContext"
 import * as Service from "@distri/rpc/service/Service"
 import { requireCloudKey } from "@distri/rpc/request/Access"
 import type { Options as DatabaseOptions } from "@distri/database/node/Database"
-import { audit } from "../node/audit.ts"
-import { isSchedule, type StorageOptions } from "../backup/options.ts"
+import { audit } from "../../node/audit.ts"
+import { isSchedule, type StorageOptions } from "../../backup/options.ts"
 
 /** The document of the hold. A stored format. */
 export const Move = Schema.Struct({
@@ -183,7 +183,7 @@ const totalsOf = (state: State): typeof Totals.Type => {
 }
 
 /** The options of a node that a move must know. */
-interface Options extends Pick<StorageOptions, "backup"> {
+export interface Options extends Pick<StorageOptions, "backup"> {
   readonly databaseLimits?: Partial<DatabaseOptions> | undefined
   readonly log?: object | undefined
 }

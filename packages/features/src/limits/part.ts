@@ -1,11 +1,11 @@
-/** Enforces the option `limit` for the whole cloud: finds the keys of a call, and has `counters.ts` count it. */
-import * as Effect from "effect/Effect"
-import * as Layer from "effect/Layer"
+/** Enforces the option `limit` for the whole cloud: finds the keys of a call, and has `makeDecide` count it. */
 import * as Arr from "effect/Array"
 import * as Fiber from "effect/Fiber"
 import * as FiberSet from "effect/FiberSet"
 import { memoize } from "effect/Function"
 import * as SubscriptionRef from "effect/SubscriptionRef"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
 import { Database } from "@distri/database/node/Database"
 import type { FunctionHost } from "@distri/database/node/FunctionHost"
 import * as KeyedOutcomes from "@distri/functions/mutations/keyedOutcomes"
@@ -32,17 +32,19 @@ import * as Tallies from "./tallies.ts"
 import { NodeRequests } from "../node/NodeRequests.ts"
 import { ranked } from "../node/Rank.ts"
 import { readyNodes } from "../node/runningNodes.ts"
+import type { NodePart, NodeSetup } from "../node/NodePart.ts"
 
-export const layer = (self: string) =>
-  Layer.effect(
+export const part = ({ node }: NodeSetup): NodePart => ({
+  provides: Layer.effect(
     Limiter,
     Effect.gen(function* () {
       const { host } = yield* Database
       const keyring = yield* Keyring
-      const decide = yield* makeDecide(self)
+      const decide = yield* makeDecide(node)
       return (service, limits) => countCalls(service, listOf(limits), decide, host!, keyring)
     })
   )
+})
 
 const countCalls = (
   service: Service.Any,

@@ -16,7 +16,7 @@ import { redirect } from "@distri/rpc/request/RequestContext"
 import * as Service from "@distri/rpc/service/Service"
 import { requireCloudKey } from "@distri/rpc/request/Access"
 import { Job, JobSchedule, JobState, Run, RunDetail, RunState, WorkSummary } from "./Work.ts"
-import { ActionRefused, WorkNotFound } from "../node/OperatorError.ts"
+import { ActionRefused, WorkNotFound } from "../../node/OperatorError.ts"
 
 /** No node of the cloud is a runner. @category errors */
 export class NoRunner extends Schema.TaggedError<NoRunner>()("NoRunner", {}) {

@@ -24,7 +24,7 @@ import { LeaveLog } from "@distri/log/protocol/LogServices"
 import { redirect, timeLeft } from "@distri/rpc/request/RequestContext"
 import * as Service from "@distri/rpc/service/Service"
 import { requireCloudKey } from "@distri/rpc/request/Access"
-import { audit } from "../node/audit.ts"
+import { audit } from "../../node/audit.ts"
 
 /** The name of the collection. Each refused name is a document id. */
 export const denyListCollection = `${systemPrefix}refused`

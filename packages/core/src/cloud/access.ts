@@ -1,11 +1,11 @@
-/** Makes the `Gate` of a node from its options, its rules and its services. */
-import type * as Context from "effect/Context"
-import * as Effect from "effect/Effect"
-import type * as Rpc from "effect/rpc/Rpc"
+/** Decides who may use what on a node, from its options, its rules and its services. */
 import * as Schema from "effect/Schema"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
 import {
   anyCollection,
   type CallRequest,
+  CurrentGate,
   decideCure,
   Gate,
   type Used
@@ -14,29 +14,44 @@ import { collectionsOf } from "@distri/database/caller/gated"
 import { DatabaseServices } from "@distri/database/node/DatabaseServices"
 import { providedIn, ruledIn } from "@distri/rpc/service/Policy"
 import * as Service from "@distri/rpc/service/Service"
-import * as NodePart from "@distri/features/node/NodePart"
+import type { NodePart, NodeSetup } from "@distri/features/node/NodePart"
+import { backupCallers } from "@distri/features/backup/options"
+import { DataServices } from "@distri/features/upgrades/DataServices"
+import { UserServices } from "@distri/features/admin/services/UserServices"
 import type { CloudNodeOptions } from "./options/CloudNodeOptions.ts"
 import { GateService } from "./GateService.ts"
+import { defersAccess } from "./computeOnly.ts"
+import { configuredCallers, databaseCallers, forOperator } from "./options/configuredCallers.ts"
+import { guardedServices } from "./builtInServices.ts"
 
-type Services = ReadonlyMap<string, Rpc.Any>
+export type Access = ReturnType<typeof make>
 
-/** `guarded`: the built-in services that may show or change documents. */
+/** `hasCloudKey`: whether the transport authenticates. `hasUsers`: whether the part of a library says so. */
 export const make = (
-  { collections: given = [] }: CloudNodeOptions,
-  offered: Services,
-  guarded: Services,
-  context: Context.Context<never>
-): Gate => {
+  setup: Program,
+  options: CloudNodeOptions,
+  { hasCloudKey, hasUsers }: { readonly hasCloudKey: boolean; readonly hasUsers: boolean }
+) => {
+  const gate = makeGate(setup, hasUsers)
+  const given = defersAccess(options) ? "nodes" : options.database
+  const [database, backup] = [databaseCallers(given, gate.options.hasUsers), backupCallers(options)]
+  const callers = configuredCallers({ database, backup }, { hasCloudKey })
+  return { gate, database, callers, forOperator: forOperator(backup) }
+}
+
+export const part = ({ gate }: Access): NodePart => ({
+  services: gate.isGuarding ? [GateService] : [],
+  database: Layer.succeed(CurrentGate, gate),
+  handlers: serve(gate)
+})
+
+type Program = Pick<NodeSetup, "collections" | "context" | "services">
+
+const makeGate = ({ collections, context, services: offered }: Program, ofLibrary: boolean) => {
+  const guarded = guardedServices.merge(DataServices, UserServices).requests
   const ruled = ruledIn(context)
-  const users = [...offered.values()].flatMap(
-    (each) => Service.optionsOf(each as Service.Any).user ?? []
-  )
-  const hasUsers =
-    providedIn(context).length > 0 ||
-    users.length > 0 ||
-    NodePart.provided().some((part) => part.hasUsers)
-  // JavaScript may give one collection without a list.
-  const collections = [given].flat()
+  const users = [...offered.values()].flatMap((each) => Service.optionsOf(each).user ?? [])
+  const hasUsers = ofLibrary || providedIn(context).length > 0 || users.length > 0
   for (const { collection, needsNoRules: open } of collections) {
     if (open && ruled.has(collection))
       throw new TypeError(`${collection} has rules, and so is not open; remove its option open`)
@@ -67,7 +82,7 @@ export const make = (
 
 const gateway = { name: "a gateway", isBackground: false }
 
-export const serve = (gate: Gate) =>
+const serve = (gate: Gate) =>
   GateService.toLayer(({ collections }) =>
     Effect.succeed({
       isClosed: gate.options.hasUsers,
