@@ -26,7 +26,7 @@ const byStack: Rules = [
   ["JIT", /::compiler::|::maglev::|Compiler::|Deoptimiz/],
   ["audit", /state\/Audit\.ts/],
   ["snapshot", /store\/src\/snapshot\/|internal\/snapshots\.ts|SnapshotFiles/],
-  ["live queries", /staleViews|liveRuns|internal\/(changes|watchHistory)\.ts/],
+  ["live queries", /functions\/src\/live\/|internal\/(changes|watchHistory)\.ts/],
   ["apply: decode", /(decodeAll|CommandCodec)[^\n]*\n[^]*internal\/replica\.ts/],
   ["apply: validate", /apply\/conflicts\.ts[^]*(apply\/mutations|replica)\.ts/],
   ["apply: outcome", /apply\/deduplication\.ts[^]*(apply\/mutations|SerialEntry|replica)\.ts/],

@@ -17,7 +17,7 @@ const patterns = {
   "Effect steps": /\/SimKernel\.ts shouldYield$/,
   "store calls": /\/packages\/store\/src\//,
   "store reads": /\/store\/src\/tree\/(Tree\.ts get|Scan\.ts Scan)$/,
-  "live runs": /\/liveViews\.ts store$/,
+  "live runs": /\/live\/serve\.ts storeResult$/,
   messages: /\/Framing\.ts add$/
 }
 

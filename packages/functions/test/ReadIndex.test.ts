@@ -1,4 +1,4 @@
-/** The index keeps the entries of a view while it runs again. */
+/** The index keeps the entries of a result while it runs again. */
 import { assert, it } from "@effect/vitest"
 import * as Selection from "@distri/store/query/Selection"
 import * as Work from "@distri/store/Work"
@@ -46,7 +46,7 @@ it("[FN8] nothing finds a suspended view", () => {
   index.suspend("view")
   const expired = new Set<string>()
   index.collectExpired(10, expired)
-  assert.deepEqual([...expired, ...index.views()], [])
+  assert.deepEqual([...expired, ...index.keys()], [])
   assert.isFalse(isTouched(index, stored(1), "y"))
   index.set("view", Object.assign(reads(), { validUntil: 20 }))
   assert.deepEqual([index.hasExpired(19), index.hasExpired(20)], [false, true])

@@ -108,7 +108,7 @@ test(
     yield* Effect.andThen(Scope.close(first, Exit.void), Effect.sleep("15 seconds"))
     assert.lengthOf(second[1] as string, 700_000)
   },
-  { limits: { viewsMaxBytes: 1_000_000 } }
+  { limits: { resultsMaxBytes: 1_000_000 } }
 )
 
 test(

@@ -63,5 +63,5 @@ test(
     assert.lengthOf(wide[0] as string, 700_000)
     assert.strictEqual(yield* size, 5 + 7)
   },
-  { limits: { viewsMaxBytes: 1_500_000 } }
+  { limits: { resultsMaxBytes: 1_500_000 } }
 )

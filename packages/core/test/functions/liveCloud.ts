@@ -13,7 +13,7 @@ import * as RpcMiddleware from "effect/rpc/RpcMiddleware"
 import * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
-import { LiveLimits } from "@distri/functions/live/liveLimits"
+import { LiveLimits } from "@distri/functions/live/Quotas"
 import {
   Client,
   Collection,

@@ -17,7 +17,7 @@ import { Mutations } from "../mutations/mutations.ts"
 import { serve as serveMutation } from "../mutations/runMutation.ts"
 import { Outermost, Queries, runNested, serve as serveQuery } from "../queries/runQuery.ts"
 import { trackForks } from "../run/plainForks.ts"
-import { serveLive } from "../live/serveLive.ts"
+import { serveLive } from "../live/serve.ts"
 
 export type Services = ReadonlyMap<string, Rpc.Any>
 

@@ -1,5 +1,5 @@
 /**
- * What the runs of live queries have read, indexed so that a change finds the views that it may alter.
+ * What the runs of live queries have read, indexed so that a change finds the results that it may alter.
  *
  * A read by id is found by that id. Any other read is a filter in a `WatcherIndex`, as for a watch. If it
  * stopped at its limit, changes that sort after its last document do not concern it. Nor do those up to its cursor.
@@ -95,19 +95,19 @@ const isSameSort = (a: Sort.Sort, b: Sort.Sort): boolean =>
     ({ path, sign }, at) => path.text === b.keys[at]!.path.text && sign === b.keys[at]!.sign
   )
 
-interface IndexedRange<View> extends Range {
-  readonly view: View
+interface IndexedRange<Key> extends Range {
+  readonly key: Key
   /** Compiled when a change first needs it. */
   matcher?: Matcher.Matcher
 }
 
-interface Readers<View> {
-  readonly byId: Map<string, Set<View>>
-  readonly ranges: WatcherIndex<IndexedRange<View>>
+interface Readers<Key> {
+  readonly byId: Map<string, Set<Key>>
+  readonly ranges: WatcherIndex<IndexedRange<Key>>
 }
 
-/** Runs the `test` of one of the ranges of `view`, or answers true without it. */
-export type Tester<View> = (view: View, test: () => Work.Work<boolean>) => Work.Work<boolean>
+/** Runs the `test` of one of the ranges of `key`, or answers true without it. */
+export type Tester<Key> = (key: Key, test: () => Work.Work<boolean>) => Work.Work<boolean>
 
 const touches = (range: IndexedRange<unknown>, stored: Stored): Work.Work<boolean> => {
   const { last, selection } = range
@@ -123,66 +123,67 @@ const touches = (range: IndexedRange<unknown>, stored: Stored): Work.Work<boolea
   })
 }
 
-export class ReadIndex<View> {
-  readonly #collections = new Map<string, Readers<View>>()
-  readonly #views = new Map<View, { reads: ReadSet; ranges: Array<IndexedRange<View>> }>()
-  readonly #suspended = new Set<View>()
-  readonly #expiring = new Map<View, number>()
+/** A `Key` stands for one result. */
+export class ReadIndex<Key> {
+  readonly #collections = new Map<string, Readers<Key>>()
+  readonly #entries = new Map<Key, { reads: ReadSet; ranges: Array<IndexedRange<Key>> }>()
+  readonly #suspended = new Set<Key>()
+  readonly #expiring = new Map<Key, number>()
   #earliestExpiry = Infinity
 
-  views(): Iterable<View> {
-    return Array.from(this.#views.keys()).filter((view) => !this.#suspended.has(view))
+  keys(): Iterable<Key> {
+    return Array.from(this.#entries.keys()).filter((key) => !this.#suspended.has(key))
   }
 
   /**
-   * Replaces what `view` has read. Most runs read what the previous run did, and then the entries stay, with their
+   * Replaces what `key` has read. Most runs read what the previous run did, and then the entries stay, with their
    * compiled filters.
    */
-  set(view: View, reads: ReadSet): void {
-    const indexed = this.#views.get(view)
+  set(key: Key, reads: ReadSet): void {
+    const indexed = this.#entries.get(key)
     if (indexed !== undefined && haveSameReads(indexed.reads, reads)) {
-      this.#suspended.delete(view)
+      this.#suspended.delete(key)
       for (const [at, range] of indexed.ranges.entries()) range.last = reads.ranges[at]!.last
     } else {
-      this.delete(view)
-      this.#add(view, reads)
+      this.delete(key)
+      this.#add(key, reads)
     }
-    if (reads.validUntil === Infinity) return void this.#expiring.delete(view)
-    this.#expiring.set(view, reads.validUntil)
+    if (reads.validUntil === Infinity) return void this.#expiring.delete(key)
+    this.#expiring.set(key, reads.validUntil)
     this.#earliestExpiry = Math.min(this.#earliestExpiry, reads.validUntil)
   }
 
-  /** No change finds `view` until the next `set`. */
-  suspend(view: View): void {
-    if (this.#views.has(view)) this.#suspended.add(view)
+  /** No change finds `key` until the next `set`. */
+  suspend(key: Key): void {
+    if (this.#entries.has(key)) this.#suspended.add(key)
   }
 
-  #add(view: View, reads: ReadSet): void {
+  #add(key: Key, reads: ReadSet): void {
     for (const [collection, ids] of reads.ids) {
       const { byId } = this.#readersOf(collection)
       for (const id of ids) {
-        const views = byId.get(id)
-        if (views === undefined) byId.set(id, new Set([view]))
-        else views.add(view)
+        const keys = byId.get(id)
+        if (keys === undefined) byId.set(id, new Set([key]))
+        else keys.add(key)
       }
     }
-    const ranges = reads.ranges.map((range) => ({ ...range, view }))
+    const ranges = reads.ranges.map((range) => ({ ...range, key }))
     for (const range of ranges)
       this.#readersOf(range.collection).ranges.add(range, keysOf(range.selection.filter))
-    this.#views.set(view, { reads, ranges })
+    this.#entries.set(key, { reads, ranges })
   }
 
-  delete(view: View): void {
-    const indexed = this.#views.get(view)
+  delete(key: Key): void {
+    const indexed = this.#entries.get(key)
     if (indexed === undefined) return
-    this.#views.delete(view)
-    this.#suspended.delete(view)
-    this.#expiring.delete(view)
+    this.#entries.delete(key)
+    this.#suspended.delete(key)
+    this.#expiring.delete(key)
     for (const [collection, ids] of indexed.reads.ids) {
       const { byId } = this.#readersOf(collection)
       for (const id of ids) {
-        const views = byId.get(id)!
-        if (views.delete(view) && views.size === 0) byId.delete(id)
+        const keys = byId.get(id)!
+        if (keys.delete(key) && keys.size === 0) byId.delete(id)
       }
     }
     for (const range of indexed.ranges) this.#readersOf(range.collection).ranges.delete(range)
@@ -193,23 +194,22 @@ export class ReadIndex<View> {
     }
   }
 
-  /** Adds the views that `change` may alter to `stale`. */
+  /** Adds the results that `change` may alter to `stale`. */
   *collect(
     { after, before, collection, id }: Change,
-    stale: Set<View>,
-    tester: Tester<View>
+    stale: Set<Key>,
+    tester: Tester<Key>
   ): Work.Steps<void> {
     Work.spend(Work.entryCost)
     const readers = this.#collections.get(collection)
     if (readers === undefined) return
     const { byId, ranges } = readers
-    for (const view of byId.get(id) ?? []) if (!this.#suspended.has(view)) stale.add(view)
+    for (const key of byId.get(id) ?? []) if (!this.#suspended.has(key)) stale.add(key)
     for (const stored of [before, after]) {
       if (stored === undefined || ranges.size === 0) continue
       for (const range of yield* Work.wait(ranges.candidates(stored))) {
-        if (stale.has(range.view) || this.#suspended.has(range.view)) continue
-        if (yield* Work.wait(tester(range.view, () => touches(range, stored))))
-          stale.add(range.view)
+        if (stale.has(range.key) || this.#suspended.has(range.key)) continue
+        if (yield* Work.wait(tester(range.key, () => touches(range, stored)))) stale.add(range.key)
       }
     }
   }
@@ -218,18 +218,18 @@ export class ReadIndex<View> {
     return this.#earliestExpiry <= time
   }
 
-  /** Adds the views that have read a document that has expired at `time` to `stale`. */
-  collectExpired(time: number, stale: Set<View>): void {
+  /** Adds the results that have read a document that has expired at `time` to `stale`. */
+  collectExpired(time: number, stale: Set<Key>): void {
     if (!this.hasExpired(time)) return
     this.#earliestExpiry = Infinity
-    for (const [view, validUntil] of this.#expiring) {
-      if (this.#suspended.has(view)) continue
-      if (validUntil <= time) stale.add(view)
+    for (const [key, validUntil] of this.#expiring) {
+      if (this.#suspended.has(key)) continue
+      if (validUntil <= time) stale.add(key)
       else this.#earliestExpiry = Math.min(this.#earliestExpiry, validUntil)
     }
   }
 
-  #readersOf(collection: string): Readers<View> {
+  #readersOf(collection: string): Readers<Key> {
     let readers = this.#collections.get(collection)
     if (readers === undefined) {
       readers = { byId: new Map(), ranges: new WatcherIndex() }

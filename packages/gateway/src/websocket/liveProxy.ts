@@ -7,7 +7,7 @@ import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import * as Stream from "effect/Stream"
 import type * as LiveGroups from "@distri/core/client/live/LiveGroups"
-import { LiveOutbox } from "@distri/functions/live/LiveOutbox"
+import { Outbox } from "@distri/functions/live/Outbox"
 import {
   LiveService,
   type Outcome,
@@ -112,7 +112,7 @@ const servePage = Effect.fnUntraced(function* (
   { ask, headers, judgeNow, startSync, turn }: Connection,
   requests: Stream.Stream<Request>
 ) {
-  const outbox = new LiveOutbox(headers, pages.bases)
+  const outbox = new Outbox(headers, pages.bases)
   const shown = { id: 0, version: 0 }
   const page = pages.open<readonly [id: number, ExposedQuery]>((changed, version) => {
     shown.version = version

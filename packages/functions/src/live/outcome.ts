@@ -1,9 +1,10 @@
-/** Encodes how a run or a middleware has ended, for the subscribers of a live query. */
+/** Encodes how a run or a middleware has ended, for the subscribers of a live query, and measures the runs. */
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Result from "effect/Result"
 import { utf8Bytes } from "@distri/store/value/Canonical"
+import * as Histogram from "@distri/rpc/base/pure/Histogram"
 import { compiledJson } from "@distri/rpc/codec/json/compiledJson"
 import { type JsonText, jsonText } from "@distri/rpc/codec/json/jsonText"
 import { errorAtHandler } from "@distri/rpc/service/handlerPlace"
@@ -13,19 +14,16 @@ import { sinkIn, type Subject } from "@distri/rpc/request/FailureSink"
 import { reasonOf } from "@distri/rpc/request/refusedValues"
 import { BodyTooLarge, ServiceFailed } from "@distri/rpc/request/RpcError"
 import type * as Service from "@distri/rpc/service/Service"
+import type { Instruments } from "@distri/rpc/wire/Instruments"
+import * as Tracing from "@distri/rpc/wire/Tracing"
 import { type Outcome, refusal, resultMaxBytes } from "../protocol/LiveService.ts"
 import * as Limits from "../limits.ts"
 import type { Meter } from "../meter.ts"
+import { type EndedRun, tooSlow } from "./run.ts"
 
-/** Logs a defect, or an error that the query does not declare, and reports it as `ServiceFailed`. */
-export type OutcomeOf = (
-  service: Service.Any,
-  exit: Exit.Exit<unknown, unknown>,
-  subjectOf: () => Subject,
-  meter?: Meter
-) => Outcome
+export type Outcomes = Effect.Success<ReturnType<typeof makeOutcomes>>
 
-export const makeOutcomeOf = Effect.fnUntraced(function* (node: string) {
+export const makeOutcomes = Effect.fnUntraced(function* (node: string, instruments: Instruments) {
   const context = yield* Effect.context<never>()
   const [fork, failures] = [Effect.runForkWith(context), sinkIn(context)]
   let defects = 0
@@ -47,7 +45,13 @@ export const makeOutcomeOf = Effect.fnUntraced(function* (node: string) {
     const reference = reason === undefined ? id : `${id}: ${reason}`
     return refusal(new ServiceFailed({ service, node, reference }))
   }
-  const outcomeOf: OutcomeOf = (service, exit, subjectOf, meter) => {
+  /** Logs a defect, or an error that the query does not declare, and reports it as `ServiceFailed`. */
+  const ofExit = (
+    service: Service.Any,
+    exit: EndedRun["exit"],
+    subjectOf: () => Subject,
+    meter?: Meter
+  ): Outcome => {
     const text = encode(service, exit)
     if (Result.isFailure(text)) return failed(service, text.failure, subjectOf())
     const json = text.success
@@ -60,7 +64,25 @@ export const makeOutcomeOf = Effect.fnUntraced(function* (node: string) {
       ? refusal(new BodyTooLarge({ bytes, maxBytes: resultMaxBytes }))
       : { kind: Exit.isSuccess(exit) ? "success" : "failure", json, ended: false }
   }
-  return outcomeOf
+  const durations = new Map<string, Histogram.Histogram>()
+  const durationsOf = (query: string) => {
+    const histogram = Histogram.make()
+    durations.set(query, histogram)
+    const options = { ...Tracing.rpcAttributes(query), unit: "s" }
+    instruments.duration("distri.live.run.duration", "Time of a run.", () => histogram, options)
+    return histogram
+  }
+  const ofRun = ({ exit, meter, ms, run }: EndedRun): Outcome => {
+    const { handlerFor, service, subject } = run.shared.spec
+    Histogram.record(durations.get(service._tag) ?? durationsOf(service._tag), ms)
+    const outcome: Outcome =
+      handlerFor !== undefined && Exit.isSuccess(exit)
+        ? { kind: "success", json: `${exit.value}`, ended: false }
+        : ofExit(service, exit, subject, meter)
+    if (exit !== tooSlow) meter?.note(Limits.liveMs, ms)
+    return outcome
+  }
+  return { ofExit, ofRun }
 })
 
 /** The JSON, or only its length if it is too long to be built. */

@@ -1,7 +1,8 @@
 /**
  * Checks a subscription as the server checks a call: its caller, payload, user and middleware (FN11, FN12).
- * Then describes its runs, in a way that keeps nothing of the request but payload and user (FN9).
+ * The `QuerySpec` that results keeps nothing of the request but payload and user (FN9).
  */
+import type * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
@@ -25,19 +26,22 @@ import {
   refusal,
   type Subscribe
 } from "../protocol/LiveService.ts"
-import type { Jobs } from "./pure/Subscribers.ts"
 import type { Definition, Handler } from "../definition.ts"
 import { type Snapshot, snapshotOf } from "../access/fresh.ts"
-import type { OutcomeOf } from "./liveOutcome.ts"
-import type { Job } from "./liveRunner.ts"
+import type { Outcomes } from "./outcome.ts"
+import type { QuerySpec } from "./pure/Subscriptions.ts"
 import { Queries } from "../queries/runQuery.ts"
 
-/** Runs in the fiber of the stream's handler, whose caller it checks. Fails with the reply. */
-export type Admit = (message: Subscribe, isRecheck: boolean) => Effect.Effect<Jobs<Job>, Outcome>
+/**
+ * Runs in the fiber of the stream's handler, whose caller it checks. If a later check may have another answer, it
+ * repeats the check for ever (AC15), and calls `onAdmitted` again if the user has changed. Fails with the reply.
+ */
+export type Admit = (
+  message: Subscribe,
+  onAdmitted: (spec: QuerySpec) => void
+) => Effect.Effect<void, Outcome>
 
-/** Whether a later check of a subscription may have another answer than the first (AC15). */
-export const needsRechecks = (service: Service.Any): boolean =>
-  service.middlewares.size > 0 || typeof Service.optionsOf(service).callers === "function"
+const recheckMs = 5000
 
 class Refused {
   readonly error: RpcError
@@ -54,45 +58,53 @@ const withinTime = Effect.timeoutOrElse({
   orElse: () => Effect.die(new Error("the middleware of a live query took more than 10 s"))
 })
 
-export const make = Effect.fnUntraced(function* (
+export const makeAdmit = Effect.fnUntraced(function* (
   queries: ReadonlyArray<Service.Any>,
   node: string,
-  outcomeOf: OutcomeOf
+  outcomes: Outcomes
 ) {
   const { definitions } = yield* Queries
   const context = yield* Effect.context<never>()
   const hasTracer = Tracing.hasTracer(context)
-  const byName = new Map<string, Admit>()
-  for (const service of queries) {
+  const admitTo = (service: Service.Any): Admit => {
+    const { _tag: name, middlewares } = service
     const check = checker(service, definitions.get(service.key)!, context)
-    const attributes = {
-      ...Tracing.rpcAttributes(service._tag, undefined, "query"),
-      "distri.node": node
+    const mayChange =
+      middlewares.size > 0 || typeof Service.optionsOf(service).callers === "function"
+    const attributes = { ...Tracing.rpcAttributes(name, undefined, "query"), "distri.node": node }
+    const replyTo = ({ headers, payload, user }: Subscribe, cause: Cause.Cause<unknown>) => {
+      const [reason] = cause.reasons
+      const subject = { service: name, headers, user, payloadJson: payload }
+      if (reason?._tag !== "Fail" || !(reason.error instanceof Refused))
+        return outcomes.ofExit(service, Exit.failCause(cause), () => subject)
+      sinkIn(context).refusal(reason.error.error, subject)
+      return refusal(reason.error.error)
     }
-    const traced = (message: Subscribe, isRecheck: boolean) => {
-      const parent = hasTracer && !isRecheck && Tracing.fromTraceparent(message.traceparent ?? "")
-      return parent
-        ? Effect.withSpan(check(message, false), service._tag, {
-            parent,
-            kind: "server",
-            attributes
-          })
-        : check(message, isRecheck)
+    return (message, onAdmitted) => {
+      let admittedAs: string | undefined
+      const pass = (checks: ReturnType<typeof check>) =>
+        Effect.map(
+          Effect.catchCause(checks, (cause) => Effect.fail(replyTo(message, cause))),
+          (spec) => {
+            if (spec.key !== admittedAs) onAdmitted(spec)
+            admittedAs = spec.key
+          }
+        )
+      const parent = hasTracer && Tracing.fromTraceparent(message.traceparent ?? "")
+      const checks = check(message, /* isRecheck */ false)
+      const first = pass(
+        parent ? Effect.withSpan(checks, name, { parent, kind: "server", attributes }) : checks
+      )
+      if (!mayChange) return first
+      return Effect.andThen(
+        first,
+        Effect.forever(Effect.delay(pass(check(message, true)), recheckMs))
+      )
     }
-    byName.set(service._tag, (message, isRecheck) =>
-      Effect.catchCause(traced(message, isRecheck), (cause) => {
-        const [reason] = cause.reasons
-        const { headers, payload, user } = message
-        const subject = { service: service._tag, headers, user, payloadJson: payload }
-        if (reason?._tag !== "Fail" || !(reason.error instanceof Refused))
-          return Effect.fail(outcomeOf(service, Exit.failCause(cause), () => subject))
-        sinkIn(context).refusal(reason.error.error, subject)
-        return Effect.fail(refusal(reason.error.error))
-      })
-    )
   }
-  const admit: Admit = (message, isRecheck) =>
-    byName.get(message.query)?.(message, isRecheck) ??
+  const byName = new Map(queries.map((service) => [service._tag, admitTo(service)]))
+  const admit: Admit = (message, onAdmitted) =>
+    byName.get(message.query)?.(message, onAdmitted) ??
     Effect.fail(refusal(new ServiceNotFound({ service: message.query, offered: [] })))
   return admit
 })
@@ -103,7 +115,7 @@ const checker = (service: Service.Any, definition: Definition, context: Context.
   const [first, later] = [false, true].map((isRecheck) =>
     Intercept.make(service, context, refuse, isRecheck)
   )
-  const jobsOf = makeJobsOf(definition)
+  const specOf = makeSpecOf(definition)
   const invalid = (issue: string) => refuse(new InvalidPayload({ service: name, issue }))
   const logDefect = (defect: unknown) =>
     void Effect.runForkWith(context)(
@@ -128,21 +140,21 @@ const checker = (service: Service.Any, definition: Definition, context: Context.
     // Encoded again, so that the order of fields and unknown fields do not prevent sharing.
     const payload = Result.flatMap(decoded, (value) => snapshotOf(payloadSchema, value))
     if (Result.isFailure(payload)) return yield* invalid(payload.failure)
-    if (intercept === undefined) return jobsOf(payload.success, undefined)
+    if (intercept === undefined) return specOf(payload.success, undefined)
 
-    let jobs: Jobs<Job> | undefined
+    let spec: QuerySpec | undefined
     // In the place of the handler, so it has the user that the handler of a call would have.
     const describe = Effect.map(Effect.context<never>(), (inner) => {
       const { user } = options
       const value: unknown = user && Context.getUnsafe(inner, user)
       const seen = value === undefined ? undefined : snapshotOf(user!.schema, value)
-      jobs = jobsOf(payload.success, seen && Result.getOrThrow(seen))
+      spec = specOf(payload.success, seen && Result.getOrThrow(seen))
     })
     const checks = intercept(describe, Result.getOrThrow(decoded), request, identity)
     yield* middlewares.size === 0
       ? checks
       : checks.pipe(Effect.provideService(CurrentRequest, request), Effect.scoped, withinTime)
-    if (jobs !== undefined) return jobs
+    if (spec !== undefined) return spec
     throw new Error("the middleware of a live query must run the effect that it wraps, or fail")
   })
 }
@@ -150,38 +162,41 @@ const checker = (service: Service.Any, definition: Definition, context: Context.
 const decode = ({ restore }: Snapshot) => Result.getOrThrow(restore())
 
 /** Each run decodes its own payload and user, so no handler or middleware can alter those of another. */
-const makeJobsOf = ({ context, guard, handler, service }: Definition) => {
+const makeSpecOf = ({ context, guard, handler, service }: Definition) => {
   const { user: definition } = Service.optionsOf(service)
   const policy = definition && Context.getUnsafe(context, Queries).policies.get(definition.key)
   /** The collections with rules that the handler has used on this node. */
   const needed = new Set<string>()
 
-  return (payload: Snapshot, user: Snapshot | undefined): Jobs<Job> => {
+  return (payload: Snapshot, user: Snapshot | undefined): QuerySpec => {
     const run = (body: Handler) => Effect.suspend(() => body(decode(payload)))
-    // The key of a snapshot is a letter, and then JSON. A run that users share is nobody's.
-    const subjectFor = (who: string | undefined) => () => ({
-      service: service._tag,
-      payloadJson: payload.key.slice(1),
-      user: who === user?.key ? who?.slice(1) : undefined
-    })
-    const jobOf = (effect: Job["effect"], isGuard: boolean, who: string | undefined): Job => {
-      const key = JSON.stringify([service._tag, isGuard, who, payload.key])
-      return { key, service, isGuard, context, effect, subject: subjectFor(who) }
+    const specOf = (
+      effect: QuerySpec["effect"],
+      who?: string,
+      handlerFor?: QuerySpec["handlerFor"]
+    ) => {
+      const key = JSON.stringify([service._tag, handlerFor !== undefined, who, payload.key])
+      // The key of a snapshot is a letter, and then JSON. A run that users share is nobody's.
+      const subject = () => ({
+        service: service._tag,
+        payloadJson: payload.key.slice(1),
+        user: who === user?.key ? who?.slice(1) : undefined
+      })
+      return { key, service, context, effect, subject, handlerFor }
     }
     const actor = policy && new UserActor(policy, () => user && decode(user))
-    // The whole user, and not its id: a result may depend on any field, such as a role.
-    const ofUser = (effect: Job["effect"], isGuard: boolean) => {
+    const asUser = (effect: QuerySpec["effect"]) => {
       const withUser = user
         ? Effect.suspend(() => Effect.provideService(effect, definition!, decode(user)))
         : effect
-      return jobOf(actor?.run(withUser) ?? withUser, isGuard, user?.key)
+      return actor?.run(withUser) ?? withUser
     }
-    if (guard === undefined) return { guard, handler: () => ofUser(run(handler), false) }
+    // The key has the whole user, and not its id: a result may depend on any field, such as a role.
+    if (guard === undefined) return specOf(asUser(run(handler)), user?.key)
+    // Behind a guard, the handler has no user. All users with the same grant share it (AC6).
     const granting = Effect.flatMap(run(guard), () => actor?.grant(needed) ?? Effect.succeed(""))
-    return {
-      guard: ofUser(granting, true),
-      handler: (grant) =>
-        jobOf(policy ? withGrant(grant, policy, needed, run(handler)) : run(handler), false, grant)
-    }
+    return specOf(asUser(granting), user?.key, (grant) =>
+      specOf(policy ? withGrant(grant, policy, needed, run(handler)) : run(handler), grant)
+    )
   }
 }

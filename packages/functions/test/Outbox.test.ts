@@ -1,10 +1,10 @@
 import { assert, it } from "@effect/vitest"
 import { Effect, Stream } from "effect"
-import { LiveOutbox } from "../src/live/LiveOutbox.ts"
+import { Outbox } from "../src/live/Outbox.ts"
 import { PatchBases } from "../src/live/PatchBases.ts"
 import type { Outcome } from "../src/protocol/LiveService.ts"
 import { apply, isPatch } from "../src/protocol/TextPatch.ts"
-import { Group, Subscribers } from "../src/live/pure/Subscribers.ts"
+import { Group, type QuerySpec, Subscriptions } from "../src/live/pure/Subscriptions.ts"
 
 const group = { id: 1, version: 1 }
 /** It has 1,000 characters. */
@@ -13,9 +13,15 @@ const result = (n: number): Outcome => ({
   json: `"${String(n).padStart(998, "x")}"`,
   ended: false
 })
-const open = (bases?: PatchBases) => new LiveOutbox({ "distri-patches": "1" }, bases)
-const read = (outbox: LiveOutbox) =>
-  Effect.map(Stream.runCollect(Stream.take(outbox.frames, 1)), ([frame]) => frame!.updates)
+const open = (bases = new PatchBases(() => Infinity)) =>
+  new Outbox({ "distri-patches": "1" }, bases)
+const read = (outbox: Outbox) =>
+  Effect.map(
+    Stream.runCollect(
+      Stream.take(Stream.unwrap(Effect.suspend(() => outbox.framesWhile(Effect.never))), 1)
+    ),
+    ([frame]) => frame!.updates
+  )
 
 it.effect("[FN69] a shared base counts once, until its last holder has read or left", () =>
   Effect.gen(function* () {
@@ -59,22 +65,21 @@ it.effect("[FN69] the oldest base is evicted, and its reader gets one whole resu
 it.effect("[FN69] subscriptions that got equal results from different runs share one copy", () =>
   Effect.gen(function* () {
     const outbox = open()
-    const subscribers = new Subscribers(() => {})
-    const members = new Group<{ key: string }>(1, outbox)
-    const join = (id: number) =>
-      subscribers.join(members, id, "", { guard: undefined, handler: () => ({ key: "" }) })
-    const first = join(0)
+    const subscriptions = new Subscriptions(() => {})
+    const page = new Group(1, outbox)
+    const subscribe = (id: number) => subscriptions.add(page, id, "", { key: "" } as QuerySpec)
+    const first = subscribe(0)
     const runAgain = (outcome: Outcome) => {
-      subscribers.admit()
-      subscribers.invalidate(first.handler!)
-      subscribers.begin(1, () => {})
-      subscribers.end(first.handler!.latest!, outcome)
+      subscriptions.acceptRequests()
+      subscriptions.invalidate(first.handler!)
+      subscriptions.startUpdates(1, () => {})
+      subscriptions.complete(first.handler!.run!, outcome)
     }
     const readIds = Effect.map(read(outbox), (updates) => updates.map(({ ids }) => ids))
     runAgain(result(0))
     yield* readIds
     for (const id of [1, 2]) {
-      join(id)
+      subscribe(id)
       runAgain(result(0))
     }
     assert.deepEqual(yield* readIds, [[1, 2]])

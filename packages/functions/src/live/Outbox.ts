@@ -14,7 +14,7 @@ import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import { forkRace } from "@distri/rpc/base/forkRace"
 import { Signal } from "@distri/rpc/base/Signal"
-import { type Base, PatchBases } from "./PatchBases.ts"
+import type { Base, PatchBases } from "./PatchBases.ts"
 import type { Frame, Outcome, Sync, Update } from "../protocol/LiveService.ts"
 import * as TextPatch from "../protocol/TextPatch.ts"
 
@@ -28,7 +28,8 @@ const noGroup: Group = { id: 0, version: 0 }
 /** A character takes up to three bytes. A larger result gets a frame of its own. */
 const frameMaxLength = 128 * 1024
 
-interface Version {
+/** What is sent for one version. */
+interface Content {
   readonly ids: Map<Outcome, Array<number>>
   readonly synced: Array<Sync>
 }
@@ -39,9 +40,7 @@ interface Queued {
   readonly base: Base | undefined
 }
 
-const unlimitedBases = new PatchBases(() => Infinity)
-
-export class LiveOutbox {
+export class Outbox {
   readonly #outcomes = new Map<number, Queued>()
   readonly #tokens = new Map<Group, number>()
   readonly #isFilled = new Signal()
@@ -50,7 +49,7 @@ export class LiveOutbox {
   readonly #bases: PatchBases
 
   /** `headers` are those of the request that has opened the stream. `delete` each subscription when the stream ends. */
-  constructor(headers?: Readonly<Record<string, string>>, bases = unlimitedBases) {
+  constructor(headers: Readonly<Record<string, string>> | undefined, bases: PatchBases) {
     this.#bases = bases
     this.#sent = headers?.[TextPatch.header] === "1" ? new Map() : undefined
   }
@@ -92,12 +91,7 @@ export class LiveOutbox {
     return this.#outcomes.size + this.#tokens.size
   }
 
-  /** For one reader. */
-  get frames(): Stream.Stream<Frame> {
-    return this.#framesUntil(() => undefined)
-  }
-
-  /** Like `frames`, but runs `effects` in the scope, and ends as the first of them does. */
+  /** The frames, for one reader. Runs `effects` in the scope, and ends as the first of them does. */
   framesWhile<E, R>(
     ...effects: ReadonlyArray<Effect.Effect<unknown, E, R>>
   ): Effect.Effect<Stream.Stream<Frame, E>, never, R | Scope.Scope> {
@@ -106,25 +100,15 @@ export class LiveOutbox {
       exit = first
       this.#isFilled.open()
     })
-    return Effect.as(
-      race,
-      this.#framesUntil(() => exit)
-    )
-  }
-
-  #framesUntil<E = never>(
-    exitOf: () => Exit.Exit<unknown, E> | undefined
-  ): Stream.Stream<Frame, E> {
     type Pull = Effect.Effect<Arr.NonEmptyArray<Frame>, E | Cause.Done>
     const take: Pull = Effect.suspend((): Pull => {
-      const exit = exitOf()
       if (exit !== undefined) return Effect.andThen(exit, Cause.done())
       const frames = this.#take()
       return frames.length === 0 ? pull : Effect.succeed(frames as Arr.NonEmptyArray<Frame>)
     })
     // Opening the signal runs this fiber at once. Without the yield, it would send half a version (FN7).
     const pull = Effect.andThen(this.#isFilled.await, Effect.andThen(Effect.yieldNow, take))
-    return Stream.fromPull(Effect.succeed(pull)) as Stream.Stream<Frame, E>
+    return Effect.as(race, Stream.fromPull(Effect.succeed(pull)) as Stream.Stream<Frame, E>)
   }
 
   /** The outcome, or a patch that stands for it. */
@@ -138,7 +122,7 @@ export class LiveOutbox {
   }
 
   #take(): Array<Frame> {
-    const versions = new Map<number, Version>()
+    const versions = new Map<number, Content>()
     const versionOf = ({ version }: Group) =>
       versions.get(version) ?? versions.set(version, { ids: new Map(), synced: [] }).get(version)!
     this.#outcomes.forEach((queued, id) => {
@@ -155,7 +139,7 @@ export class LiveOutbox {
   }
 }
 
-const framesOf = (version: number, { ids: idsByOutcome, synced }: Version): Array<Frame> => {
+const framesOf = (version: number, { ids: idsByOutcome, synced }: Content): Array<Frame> => {
   const frames: Array<Frame> = []
   let updates: Array<Update> = []
   let length = 0

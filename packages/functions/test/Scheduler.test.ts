@@ -6,41 +6,48 @@ import * as Effect from "effect/Effect"
 import * as Selection from "@distri/store/query/Selection"
 import { empty } from "@distri/store/state/State"
 import * as PacedReads from "@distri/database/node/reads/pacedReads"
-import * as Checks from "../src/live/liveChecks.ts"
-import type { Job } from "../src/live/liveRunner.ts"
+import { Scheduler } from "../src/live/Scheduler.ts"
 import { ReadSet } from "../src/queries/readSet.ts"
-import { StaleViews } from "../src/live/staleViews.ts"
-import type { View } from "../src/live/pure/Subscribers.ts"
+import { Invalidator } from "../src/live/pure/Invalidator.ts"
+import type { SharedResult } from "../src/live/pure/Subscriptions.ts"
 import { Task } from "@distri/rpc/admission/task"
 import { Load } from "@distri/rpc/base/Load"
 import { Timeshare } from "@distri/rpc/admission/timeshare"
 
-/** A change that touches no view is tested against 1,000 of eve's, and then 10 of bob's. */
+/** A change that touches no result is tested against 1,000 of eve's, and then 10 of bob's. */
 const search = Effect.fnUntraced(function* (hasSeveralParties: boolean) {
   let nanos = 0n
   const clock = { monotonicTimeNanosUnsafe: () => (nanos += 100_000n) } as Clock.Clock
   const timeshare = new Timeshare(Context.make(Clock.Clock, clock))
-  const stale = new StaleViews<View<Job>>(100)
+  const invalidator = new Invalidator<SharedResult>(100)
   const selection = Selection.parseRead({ filter: { count: { $gt: 1 } } })
   for (const party of [...Array<string>(1000).fill("user eve"), ...Array(10).fill("user bob")]) {
     const reads = new ReadSet()
     reads.addRange("items", selection as Selection.Selection, [])
-    const view = { job: { service: { _tag: "Search" } }, members: new Set([{ party }]) }
-    stale.set(view as never, 0, reads)
+    const shared = {
+      spec: { service: { _tag: "Search" } },
+      subscriptions: new Set([{ payer: party }])
+    }
+    invalidator.set(shared as never, 0, reads)
   }
   const after = { document: { _id: "x", count: 0 }, bytes: 20 }
-  stale.push(1, [{ kind: "added", collection: "items", id: "x", index: 1, after } as never])
+  invalidator.push(1, [{ kind: "added", collection: "items", id: "x", index: 1, after } as never])
   const host = { timeshare, pace: PacedReads.make(timeshare).run }
-  const check = Checks.make(host, stale, () => hasSeveralParties)
-  const { found } = yield* check({ ...empty, index: 1 as never }, Infinity)
-  const owners = new Set(Array.from(found, ({ members }) => [...members][0]!.party))
+  const scheduler = new Scheduler(
+    host as never,
+    () => {},
+    () => {}
+  )
+  const state = { ...empty, index: 1 as never }
+  const found = yield* scheduler.search(invalidator, state, () => hasSeveralParties)
+  const owners = new Set(Array.from(found, ({ subscriptions }) => [...subscriptions][0]!.payer))
   return {
     owners: [...owners],
     eve: timeshare.usage().parties.find(({ party }) => party === "user eve")!
   }
 })
 
-it.live("[FA4] a user's tests end after 5 ms, and only that user's views run again", () =>
+it.live("[FA4] a user's tests end after 5 ms, and only that user's queries run again", () =>
   Effect.map(search(true), ({ eve, owners }) => {
     assert.deepEqual(owners, ["user eve"])
     assert.equal(eve.service, "Search")
