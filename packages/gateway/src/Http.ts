@@ -1,5 +1,5 @@
 /** The gateway's HTTP server without its routes, for `@distri/dashboard`, `App` and `serve`. Not a stable API. */
-import * as DecodeBudget from "@distri/rpc/codec/values/DecodeBudget"
+import * as ServerBudget from "@distri/rpc/codec/values/ServerBudget"
 import { Load } from "@distri/rpc/base/Load"
 import * as Effect from "effect/Effect"
 import type { GatewayOptions } from "./GatewayOptions.ts"
@@ -30,7 +30,7 @@ const withOwnBudget = <A, E, R>(serving: Effect.Effect<A, E, R>): Effect.Effect<
   Effect.flatMap(Effect.serviceOption(Load), (load): Effect.Effect<A, E, R> =>
     load._tag === "None"
       ? serving
-      : Effect.provideService(serving, DecodeBudget.OwnBudget, DecodeBudget.make(load.value))
+      : Effect.provideService(serving, ServerBudget.OwnBudget, ServerBudget.make(load.value))
   )
 
 /**

@@ -4,6 +4,7 @@ import type { IncomingHttpHeaders } from "node:http"
 import { isSuccessExit } from "@distri/rpc/codec/values/Parts"
 import { Lease } from "@distri/rpc/codec/values/DecodeBudget"
 import { countPassing } from "@distri/node/process/passingBytes"
+import { budgetIn } from "@distri/rpc/codec/values/ServerBudget"
 import { Problem } from "./problem.ts"
 import { failAtLimit, failBeyondShare, type Resources } from "./resources.ts"
 
@@ -134,7 +135,7 @@ export abstract class RequestBody {
   decode<A, E>(decoder: Effect.Effect<A, E>): Effect.Effect<A, E | Problem> {
     if (isSuccessExit(decoder)) return decoder
     return Effect.withFiber(({ context }) => {
-      const lease = (this.#lease = Lease.in(context))
+      const lease = (this.#lease = new Lease(budgetIn(context)))
       return Effect.mapError(lease.provide(decoder), (error) =>
         lease.isOverloaded ? noMemory : error
       )

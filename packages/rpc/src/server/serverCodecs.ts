@@ -29,6 +29,7 @@ import { InvalidPayload } from "../request/InvalidPayload.ts"
 import { Overloaded, type RpcError } from "../request/RpcError.ts"
 import * as Service from "../service/Service.ts"
 import * as JsonCodec from "../codec/json/JsonCodec.ts"
+import { budgetIn } from "../codec/values/ServerBudget.ts"
 
 export interface BodyCodec {
   /** Decodes the request's payload. Only the mode `bytes` uses `params`, which come from the head. */
@@ -142,9 +143,9 @@ const noMemory = new WrappedRpcError(new Overloaded({ reason: "memory", retryAft
 
 /** A lease that ends with the scope of the request. */
 const openLease = Effect.withFiber(({ context }) => {
-  const lease = Lease.in(context)
+  const lease = new Lease(budgetIn(context))
   const scope = Context.getOrUndefined(context, Scope.Scope)
-  if (scope === undefined) return Effect.succeed(Lease.in(Context.empty()))
+  if (scope === undefined) return Effect.succeed(new Lease(budgetIn(Context.empty())))
   return Effect.as(
     Scope.addFinalizer(
       scope,

@@ -1,7 +1,7 @@
 import { assert, it } from "@effect/vitest"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
-import { Turns } from "../../src/codec/values/DecodeBudget.ts"
+import { Turns } from "../../src/codec/values/ServerBudget.ts"
 
 /** Takes two turns, of which the first blocks for `busyMs`. */
 const twoTurns = Effect.fnUntraced(function* (busyMs: number) {

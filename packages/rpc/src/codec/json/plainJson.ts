@@ -5,14 +5,16 @@
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
+import * as Context from "effect/Context"
 import { reasonFor } from "../../request/refusedValues.ts"
 import { shownToCaller } from "../../request/RequestContext.ts"
-import { budgetIn } from "../values/DecodeBudget.ts"
 import { exactJson, strictAsCall } from "./exactJson.ts"
 import { withIsoDates } from "./isoDates.ts"
 import { lengthAtLeast } from "./jsonMarks.ts"
 import { mapChildren } from "../values/Parts.ts"
 import { rewriteSchema, withEncoding } from "../values/rewriteSchema.ts"
+import { Load } from "../../base/Load.ts"
+import { memoryBudgets } from "../../base/memoryBudgets.ts"
 
 /** Returns a function from a value to its text. `prepare` gets the codec, to compile it. */
 export const plainJson = (
@@ -42,7 +44,8 @@ const stringify = (json: unknown): Effect.Effect<string> => {
   const length = lengthAtLeast(json)
   if (length <= shortLengthMax) return Effect.succeed(JSON.stringify(json ?? null))
   return Effect.withFiber(({ context }) => {
-    const { bytesMax } = budgetIn(context)
+    const load = Context.getOrUndefined(context, Load)
+    const bytesMax = load ? memoryBudgets(load.memory?.heapBytes).decoded : Infinity
     if (length <= bytesMax) return Effect.succeed(JSON.stringify(json))
     const message = `a result has at least ${length} characters of JSON, and this heap allows ${bytesMax}; return one page, or stream the result`
     return Effect.die(Object.assign(new Error(message), { [shownToCaller]: reasonFor("TooLarge") }))
