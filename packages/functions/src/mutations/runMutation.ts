@@ -1,6 +1,6 @@
 /**
  * Serves a mutation in rounds, until its idempotency key has an outcome (`outcomes.ts`). Each round runs the handler in
- * a `Transaction`. `pure/EndPolicy.ts` then decides how it commits, or why it runs again.
+ * a `Transaction`. `pure/BeginPolicy.ts` decides where, and `pure/EndPolicy.ts` how it commits, or why it runs again.
  *
  * - A **serial** round runs on the leader, on the state at the end of its log, and joins the next entry. It cannot
  *   conflict. If its handler pauses, the same run continues as an optimistic round. If it pauses only to load
@@ -37,6 +37,7 @@ import { keyOfRead } from "./hotKeys.ts"
 import * as Limits from "../limits.ts"
 import { Mutations } from "./mutations.ts"
 import * as Outcomes from "./outcomes.ts"
+import { decide } from "./pure/BeginPolicy.ts"
 import { replay } from "./retries.ts"
 import { runHandler } from "./runHandler.ts"
 import { Queries } from "../queries/runQuery.ts"
@@ -74,19 +75,30 @@ export const serve: Serve = ({ handler, service }, payload, { context }) => {
 const beginRound = (call: Call): ReplyOrRetry => {
   const { context, node, retries, service, turn } = call
   const { host } = node
-  retries.rounds += 1
-  // In its turn, even a handler that will pause needs a slot: only that shows the writes that have yet to commit.
-  const wantsSlot = turn.isTaken || !(retries.hasLeftSerial || node.pausing.has(service))
-  if (!wantsSlot) return beginOptimistic(call)
-  // An engine's commit also fails for the wrong guess of another call, so a second slot is worth a try.
-  if (retries.lostSlots < 2 && host.externalSlots?.isOpen())
-    return retries.rounds > 1 || node.cacheMisses.admits(service)
-      ? beginExternal(call, host.externalSlots)
-      : beginOptimistic(call)
-  if (retries.lostSlots > 0 || host.isFollower?.() !== false) return beginOptimistic(call)
-  // The fair queue runs the handlers of one tick back to back, which keeps their code in the CPU's caches.
-  const queued = host.timeshare.enqueue(taskIn(context), /* mayRest */ retries.rounds === 1)
-  return Effect.flatMap(queued, () => beginSerial(call, host.takeSlot()))
+  const { externalSlots } = host
+  const isFirstRound = ++retries.rounds === 1
+  const step = decide({
+    slots: externalSlots?.isOpen() ? "engine" : host.isFollower?.() === false ? "leader" : "none",
+    isFirstRound,
+    hasTurn: turn.isTaken,
+    wouldLeaveSerial: retries.hasLeftSerial || node.pausing.has(service),
+    lostSlots: retries.lostSlots
+  })
+  switch (step) {
+    case "TakeLeaderSlot": {
+      // The fair queue runs the handlers of one tick back to back, which keeps their code in the CPU's caches.
+      const queued = host.timeshare.enqueue(taskIn(context), /* mayRest */ isFirstRound)
+      return Effect.flatMap(queued, () => beginSerial(call, host.takeSlot()))
+    }
+    case "AwaitEngineSlot":
+      return beginExternal(call, externalSlots!)
+    case "AwaitEngineSlotIfCached":
+      return node.cacheMisses.admits(service)
+        ? beginExternal(call, externalSlots!)
+        : beginOptimistic(call)
+    case "RunOptimistic":
+      return beginOptimistic(call)
+  }
 }
 
 /** The commit verifies that the call's keys are unused. It would fail for all of its calls, so a doubt is settled first. */
