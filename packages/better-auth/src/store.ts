@@ -19,6 +19,7 @@ import * as Exit from "effect/Exit"
 import * as FiberSet from "effect/FiberSet"
 import * as Latch from "effect/Latch"
 import * as Predicate from "effect/Predicate"
+import * as Result from "effect/Result"
 import { AsyncLocalStorage } from "node:async_hooks"
 import { noteFault, outside } from "./promises.ts"
 import { forBetterAuth } from "./refusals.ts"
@@ -52,20 +53,16 @@ export const make = Effect.gen(function* () {
       throw forBetterAuth(error)
     })
 
-  /** The log gets only the number of the run, since a result may have a token. */
+  /** The outcome stays in memory, since it may have a token. So does a defect, which is therefore made an error. */
   const write = <A>(step: Step<A>) => {
-    const exits: Array<Exit.Exit<A, unknown>> = []
-    const block = Effect.flatMap(Effect.exit(step), (exit): Effect.Effect<string, string> => {
-      const number = String(exits.push(exit) - 1)
-      if (Exit.hasInterrupts(exit)) return Effect.interrupt
-      return Exit.isSuccess(exit) ? Effect.succeed(number) : Effect.fail(number)
-    })
-    const ended = Effect.catchIf(
-      mutate("better-auth", asSystem(block) as never),
-      Predicate.isString,
-      Effect.succeed
+    const block = Effect.catchCause(step, (cause) =>
+      Cause.hasInterrupts(cause) ? Effect.interrupt : Effect.fail(cause)
     )
-    return run(Effect.flatMap(ended, (number) => exits[Number(number)]!))
+    return run(
+      Effect.flatMap(mutate("better-auth", asSystem(block)), (ended) =>
+        Result.isSuccess(ended) ? Effect.succeed(ended.success) : Effect.failCause(ended.failure)
+      )
+    )
   }
   const store: Store = {
     read: (step) => run(Effect.provideContext(step, reads)),

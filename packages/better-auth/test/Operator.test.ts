@@ -53,9 +53,9 @@ test("[AC46] db stores an address in the spelling that a login finds", function*
   const block = Effect.gen(function* () {
     yield* users.update(id, { set: { email: "New@example.com" } })
     yield* users.addAll([{ ...(yield* users.getOrFail(id)), _id: "bo", email: "Bo@example.com " }])
-    return ""
   })
-  yield* onNode(Effect.flatMap(LocalMutations.make, (run) => run("test", asSystem(block) as never)))
+  const run = yield* onNode(LocalMutations.make)
+  yield* Effect.fromResult(yield* onNode(run("test", asSystem(block))))
   assert.equal((yield* signIn("new")).status, 200)
   assert.equal(yield* documents.count("auth-user", { email: "bo@example.com" }), 1)
 })

@@ -28,7 +28,8 @@ const tenant = Effect.fnUntraced(function* (roleOfBo: string, cascadedMax = 500)
   const organizations = db(auth.collections.organization)
   const run = yield* onNode(LocalMutations.make)
   const mutate = (...writes: Array<Write>) =>
-    onNode(run("test", asSystem(Effect.as(Effect.all(writes), "committed")) as never)).pipe(
+    onNode(run("test", asSystem(Effect.as(Effect.all(writes), "committed")))).pipe(
+      Effect.flatMap(Effect.fromResult),
       Effect.provideService(CascadedMax, cascadedMax),
       Effect.catchCause((cause) => Effect.succeed(Cause.pretty(cause)))
     )

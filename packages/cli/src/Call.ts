@@ -10,6 +10,7 @@ import {
 import { NoteCallAs } from "@distri/features/admin/services/AccessServices"
 import { borrowUser } from "@distri/core/operator/borrowUser"
 import { decodeUtf8, jsonOf } from "@distri/rpc/codec/json/JsonCodec"
+import { kindOfDenial } from "@distri/rpc/request/denial"
 import { streamKindOf } from "@distri/rpc/codec/values/Parts"
 import * as Command from "effect/cli/Command"
 import * as Flag from "effect/cli/Flag"
@@ -231,7 +232,7 @@ const follow = Effect.fnUntraced(function* (
 })
 
 const lacksUser = (error: CallError | StreamError | UserError): boolean =>
-  error._tag === "NotAuthorized" && error.reason.startsWith("it needs a user")
+  error._tag === "NotAuthorized" && kindOfDenial(error.reason) === "NoUser"
 
 const askForUser = (service: string) =>
   failCommand(

@@ -127,23 +127,25 @@ const ofSize = new Set([
   updatedBytes,
   writes
 ])
-const oversized = new WeakSet<object>()
+
+/** A handler has exceeded a limit. The message names the handler and the cure. */
+export class LimitExceeded extends Error {}
+class Oversized extends LimitExceeded {}
 
 /** Whether `error` has ended a transaction that is too large. */
-export const isOversized = (error: object): boolean => oversized.has(error)
+export const isOversized = (error: object): boolean => error instanceof Oversized
 
 export const errorOf = (name: string, met: Limit, cause?: Error): Error => {
-  const error = Object.assign(
-    new Error(`${name} may have at most ${met.max} ${met.what}; ${met.cure}`, cause && { cause }),
+  const message = `${name} may have at most ${met.max} ${met.what}; ${met.cure}`
+  return Object.assign(
+    new (ofSize.has(met) ? Oversized : LimitExceeded)(message, cause && { cause }),
     // A cause has its own reason.
     ofPayload.has(met) && !cause && { [shownToCaller]: reasonFor("TooLarge") }
   )
-  if (ofSize.has(met)) oversized.add(error)
-  return error
 }
 
 export const tooLargeToCorrect = (name: string, collection: string) =>
-  new Error(
+  new LimitExceeded(
     `${name} reads more of "${collection}" than a node can hold, by a field that an upgrade, a default or a cascade under way changes; ${corrected.cure}`
   )
 

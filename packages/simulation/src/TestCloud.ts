@@ -22,7 +22,6 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Random from "effect/Random"
 import * as References from "effect/References"
-import type * as Result from "effect/Result"
 import type * as Rpc from "effect/rpc/Rpc"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import type * as Scope from "effect/Scope"
@@ -136,17 +135,11 @@ export const collection = <S extends Collection.DocumentSchema>(
 export const mutate = <A, E, R>(
   block: Effect.Effect<A, E, R>
 ): Effect.Effect<A, E, Exclude<R, DbRead | DbWrite> | Database> =>
-  Effect.gen(function* () {
-    // The stored outcome is a text. The last run is the one that counts.
-    let last!: Result.Result<A, E>
-    const keeping = Effect.flatMap(Effect.result(asSystem(block)), (result) =>
-      (last = result)._tag === "Success" ? Effect.succeed("") : Effect.fail("")
-    )
-    yield* (yield* LocalMutations.make)("TestCloud.mutate", keeping as never).pipe(
-      Effect.catch((error) => (typeof error === "string" ? Effect.void : Effect.die(error)))
-    )
-    return yield* Effect.fromResult(last)
-  }).pipe(Effect.scoped)
+  LocalMutations.make.pipe(
+    Effect.flatMap((run) => Effect.orDie(run("TestCloud.mutate", asSystem(block)))),
+    Effect.flatMap(Effect.fromResult),
+    Effect.scoped
+  )
 
 type App = MakeNode<CloudNode, unknown, unknown>
 

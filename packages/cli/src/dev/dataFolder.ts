@@ -112,8 +112,6 @@ const makeDraft = Effect.fnUntraced(function* (root: string, source: string, cou
   })
 })
 
-const isEmpty = ({ message }: Error) => /no log entries|no readable identity/.test(message)
-
 /** A backup of the folder with the most up-to-date log, as in Raft. Undefined if there is no data. */
 const readNewest = Effect.fnUntraced(function* (folders: ReadonlyArray<string>) {
   const results = yield* Effect.forEach(folders, (folder) =>
@@ -122,7 +120,7 @@ const readNewest = Effect.fnUntraced(function* (folders: ReadonlyArray<string>) 
   const opened = results.filter(Result.isSuccess).map(({ success }) => success)
   const failures = results.filter(Result.isFailure).map(({ failure }) => failure)
   // Any one of them may be the only one with the last writes.
-  const unreadable = failures.find((failure) => !isEmpty(failure))
+  const unreadable = failures.find((failure) => !(failure instanceof Backup.EmptyFolder))
   if (unreadable) return yield* Effect.fail(unreadable)
   const [newest] = opened.toSorted((a, b) => b.term - a.term || b.version - a.version)
   if (newest === undefined) {

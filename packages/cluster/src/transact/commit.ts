@@ -16,6 +16,8 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
 import * as Predicate from "effect/Predicate"
+import * as Result from "effect/Result"
+import * as Schema from "effect/Schema"
 import { writeAll } from "../storage/inMutation.ts"
 
 /** Where the result of one block is kept. */
@@ -75,10 +77,9 @@ export const commitOnce = Effect.fnUntraced(function* (
       yield* warnUnlessHeld(`${name} waits, and tries again: ${obstacle.message}`)
     yield* receipt.pause(pauseMsAfter(tries))
   })
-  const runUntilKnown: Run = (_, block) =>
-    run(name, block, undefined, (doubt) =>
-      Effect.asVoid(Effect.andThen(waitAfter(doubt), receipt.find))
-    )
+  const beforeRetry = (doubt: NotCommitted) =>
+    Effect.asVoid(Effect.andThen(waitAfter(doubt), receipt.find))
+  const options = { storedAs: Schema.String, beforeRetry: receipt.fenceOf && beforeRetry }
   let defect: Cause.Cause<never> | undefined
   while (true) {
     const stored = yield* receipt.find
@@ -87,7 +88,7 @@ export const commitOnce = Effect.fnUntraced(function* (
     if (defect !== undefined) return yield* Effect.failCause(defect)
     const exit = yield* Effect.exit(
       (yield* receipt.isLeased)
-        ? tryOnce(receipt.fenceOf === undefined ? run : runUntilKnown, name, receipt, body)
+        ? tryOnce((block) => run(name, block, options), receipt, body)
         : Effect.fail(new NotCommitted({ message: "its lease was not renewed in time" }))
     )
     if (Exit.isSuccess(exit)) {
@@ -105,7 +106,13 @@ const warnUnlessHeld = (line: string) =>
     WriteHold.unlessHeld(Option.getOrUndefined(database)?.host, Effect.logWarning(line))
   )
 
-const tryOnce = (run: Run, name: string, receipt: Receipt, body: Effect.Effect<string, string>) => {
+const tryOnce = (
+  run: (
+    block: Effect.Effect<string, string, DbWrite>
+  ) => Effect.Effect<Result.Result<string, string>, NotCommitted>,
+  receipt: Receipt,
+  body: Effect.Effect<string, string>
+) => {
   const commit = (block: typeof body) =>
     Effect.suspend(() => {
       let hasBodyEnded = false
@@ -116,14 +123,18 @@ const tryOnce = (run: Run, name: string, receipt: Receipt, body: Effect.Effect<s
         yield* Effect.orDie(writeAll(yield* DbWrite, yield* receipt.writesOf(text)))
         return text
       })
-      return Effect.catchDefect(run(name, withReceipt as typeof body), (defect) =>
+      return Effect.catchDefect(run(withReceipt), (defect) =>
         hasBodyEnded && hasTag(defect, refusals)
           ? Effect.fail(new NotCommitted({ message: "this node may have lost the work" }))
           : Effect.die(defect)
       )
     })
   // A mutation that fails writes nothing, so a second one stores its error.
-  return Effect.catchIf(commit(body), Predicate.isString, (text) => commit(Effect.succeed(text)))
+  return Effect.flatMap(commit(body), (ended) =>
+    Result.isSuccess(ended)
+      ? Effect.succeed(ended.success)
+      : Effect.map(commit(Effect.succeed(ended.failure)), Result.merge)
+  )
 }
 
 const refusals = ["ConditionFailed", "DocumentNotFound", "DuplicateKey", "RevisionMismatch"]

@@ -48,7 +48,6 @@ simulated.each(["memory", "disk"])(
 
       const disk = yield* Disk
       const follower = yield* Effect.scoped(inspectFolder({ disk, directory: "/7413" }))
-      assert(typeof follower !== "string")
       assert.strictEqual((yield* Backup.read(follower.snapshot)).digest, digest)
       yield* disk.remove(restore)
       yield* startCloud([7411, 7412, 7413], options)

@@ -79,8 +79,8 @@ Topics.test("[FN60] blocks of transact on the leader run once each", function* (
   yield* run(bodyOf(items.add({ _id: "tea", count: 0 })))
   const transact = yield* Effect.provideContext(LocalMutations.make, nodes[0]!)
   const counter = counted(next)
-  const block = Effect.map(Effect.gen(counter.body), String) as Effect.Effect<string>
-  assert.sameMembers(yield* many(10, transact("next", block)), upTo(10).map(String))
+  const counting = Effect.flatMap(transact("next", Effect.gen(counter.body)), Effect.fromResult)
+  assert.sameMembers(yield* many(10, counting), upTo(10))
   assert.equal(counter.runs, 10)
 })
 

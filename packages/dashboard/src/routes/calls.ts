@@ -12,6 +12,7 @@ import { NoteCallAs } from "@distri/features/admin/services/AccessServices"
 import { borrowUser } from "@distri/core/operator/borrowUser"
 import { isBuiltIn } from "@distri/features/monitoring/StatusServices"
 import { jsonOf } from "@distri/rpc/codec/json/JsonCodec"
+import { kindOfDenial } from "@distri/rpc/request/denial"
 import { badRequest, bytesType, Problem, queryDecoder, type Route } from "@distri/gateway/Http"
 import { type Allowed, requireCalls, requireEdits } from "./allowed.ts"
 import { explainAccounts } from "./users.ts"
@@ -80,7 +81,7 @@ const explain = (allowed: Allowed) => (error: CallError) => {
     case "NotAuthorized":
       return new Problem(
         403,
-        error.reason.startsWith("it needs a user")
+        kindOfDenial(error.reason) === "NoUser"
           ? `${error.service} needs a user, and the call has none; ${allowed.edits ? 'choose one in "Call as"' : "to call as one, start the dashboard with the option allowEdits"}`
           : message,
         { code }

@@ -58,12 +58,10 @@ export const format = ({ collection, done, expires, indexes, total }: BuildStatu
   return `"${collection}": ${parts.join(", ")}, ${percent} % of ${total} documents`
 }
 
-const cancelled =
-  "was cancelled, because another command has changed the collection's definition; run it again"
+class BuildCancelled extends InvalidCommand {}
 
 /** @internal */
-export const isCancelled = ({ message }: { readonly message: string }): boolean =>
-  message.includes(cancelled)
+export const isCancelled = (error: unknown): boolean => error instanceof BuildCancelled
 
 const logEveryMs = 5000
 
@@ -109,9 +107,9 @@ const awaitEnd = Effect.fnUntraced(function* <E>(
   if (isDone(stored, operation, built)) return
   return yield* (
     status?.failure ??
-    new InvalidCommand({
+    new BuildCancelled({
       path: "",
-      issue: `the build of "${collection}" ${cancelled}`
+      issue: `the build of "${collection}" was cancelled, because another command has changed the collection's definition; run it again`
     })
   )
 })

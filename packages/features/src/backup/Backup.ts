@@ -67,6 +67,9 @@ export class BackupError extends Schema.TaggedError<BackupError>()("BackupError"
   }
 }
 
+/** The folder holds no data of a node, as opposed to damaged data. @internal */
+export class EmptyFolder extends BackupError {}
+
 type Definition = Omit<typeof CreateCollection.Type, "_tag" | "collection">
 
 /** @category models */
@@ -235,10 +238,13 @@ export const expireAllSessions = ({
  * @category constructors
  */
 export const openFolder = Effect.fnUntraced(function* (directory: string) {
-  const folderOrIssue = yield* inspectFolder({ disk: yield* Disk, directory })
-  if (typeof folderOrIssue === "string")
-    return yield* new BackupError({ issue: `${directory} ${folderOrIssue}` })
-  const { cluster, log, node, restored: raftState, snapshot: snapshotBytes } = folderOrIssue
+  const folder = yield* Effect.catchTag(
+    inspectFolder({ disk: yield* Disk, directory }),
+    "NoReadableLog",
+    ({ issue, reason }) =>
+      new (reason === "Empty" ? EmptyFolder : BackupError)({ issue: `${directory} ${issue}` })
+  )
+  const { cluster, log, node, restored: raftState, snapshot: snapshotBytes } = folder
   const { entries, hardState, snapshot } = raftState
   const last = entries.at(-1) ?? snapshot
   const backup = Effect.gen(function* () {

@@ -28,13 +28,9 @@ export const deleteUnchanged = Effect.fnUntraced(function* (
   record: Stored,
   all: ReadonlyArray<Stored>
 ): Effect.fn.Return<ReadonlyArray<Failure>, unknown> {
-  let refused: ReadonlyArray<Failure> = []
-  // The stored outcome has no room for them. The last run is the one that commits.
-  const block = asSystem(deleteAll(definition, record, all)).pipe(
-    Effect.mapBoth({ onSuccess: (it) => ((refused = it), ""), onFailure: ({ message }) => message })
-  )
-  const exit = yield* Effect.exit(run("distri/Keep", block as Effect.Effect<string, string>))
-  if (exit._tag === "Success") return refused
+  const deleting = run("distri/Keep", asSystem(deleteAll(definition, record, all)))
+  const exit = yield* Effect.exit(Effect.flatMap(deleting, Effect.fromResult))
+  if (exit._tag === "Success") return exit.value
   const error = Object(Cause.squash(exit.cause))
   if (error.name === "InvariantViolation" || isTransient(error) || error._tag === "DatabaseFull")
     return yield* Effect.failCause(exit.cause)

@@ -1,5 +1,8 @@
 /** Commits a step of a large cascade as a mutation, if it changes a collection with triggers (TG8). */
 import * as Effect from "effect/Effect"
+import * as Result from "effect/Result"
+import { conflict } from "@distri/store/command/retries"
+import { reject } from "@distri/database/protocol/refusals"
 import { inForce } from "@distri/database/node/triggers/triggerRecords"
 import type { DbOperation } from "@distri/functions/DbWrite"
 import type { Host } from "@distri/functions/Host"
@@ -16,15 +19,17 @@ export const commitWithTriggers =
     step.operations.some(
       ({ collection }) => host.triggers.of(collection) ?? inForce(host.current(), collection)
     )
-      ? Effect.flatMap(runner, (run) => run(cascadeService, write(step) as never)).pipe(
-          Effect.mapError((error) => (typeof error === "string" ? overtaken : unavailable(error))),
+      ? Effect.flatMap(runner, (run) => run(cascadeService, write(step))).pipe(
+          Effect.flatMap((written) => (Result.isSuccess(written) ? Effect.void : conflicted())),
+          Effect.catchTag("NotCommitted", ({ message }) =>
+            Effect.fail({ _tag: "Unavailable", message })
+          ),
           // A smaller step may fit into a mutation. It also gets as far as the document whose trigger fails.
           Effect.catchDefect((defect) => Effect.fail(asError(Object(defect))))
         )
       : commit(host, step)
 
-const overtaken = { _tag: "BatchRefused", message: "", reason: { _tag: "RevisionMismatch" } }
-const unavailable = ({ message }: LocalMutations.NotCommitted) => ({ _tag: "Unavailable", message })
+const conflicted = () => Effect.fromResult(reject(conflict))
 
 const asError = (defect: Error) => ({
   _tag: Limits.isOversized(defect) ? "TooLarge" : "LimitReached",
@@ -37,17 +42,16 @@ const write = Effect.fnUntraced(function* ({ operations, reads = [] }: Step) {
   const definitionOf = (name: string) =>
     tx.host.references.from(name)[0]?.from ?? (Cascades as never)
   for (const { hash, position: _, ...query } of reads)
-    if ((yield* tx.read(query, Limits.found)).hash !== hash) return yield* Effect.fail("")
+    if ((yield* tx.read(query, Limits.found)).hash !== hash) return yield* conflicted()
   const writing = Effect.forEach(
     operations,
     Effect.fnUntraced(function* (planned) {
       const { ifRev, ...operation } = planned as DbOperation & { id: string; ifRev?: number }
       const { collection } = planned
       if (ifRev !== undefined && (yield* tx.get(collection, operation.id))?.rev !== ifRev)
-        return yield* Effect.fail("")
+        return yield* conflicted()
       yield* tx.storeUnchecked(definitionOf(collection), operation)
     })
   )
-  yield* tx.triggerQueue.after(Effect.mapError(writing, () => ""))
-  return ""
+  yield* tx.triggerQueue.after(writing)
 })

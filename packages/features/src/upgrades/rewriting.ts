@@ -92,9 +92,9 @@ const commit = Effect.fnUntraced(function* (
   ids: ReadonlyArray<string>,
   progress: Progress
 ): Effect.fn.Return<void, Failure> {
-  const block = Effect.mapError(asSystem(rewrite(definition, ids)), ({ message }) => message)
-  const exit = yield* Effect.exit(run(Migrate._tag, block as Effect.Effect<string, string>))
-  if (exit._tag === "Success") return void (progress.rewritten += Number(exit.value))
+  const rewriting = run(Migrate._tag, asSystem(rewrite(definition, ids)))
+  const exit = yield* Effect.exit(Effect.flatMap(rewriting, Effect.fromResult))
+  if (exit._tag === "Success") return void (progress.rewritten += exit.value)
   const error = Object(Cause.squash(exit.cause))
   if (error.name === "InvariantViolation") return yield* Effect.die(error)
   // These would stop the next document too.
@@ -116,7 +116,7 @@ const rewrite = Effect.fnUntraced(function* (definition: Any, ids: ReadonlyArray
     yield* write(definition, { _tag: "UpdateDocument", collection, id, replace })
     count += 1
   }
-  return String(count)
+  return count
 })
 
 export const leftOversOf = (host: Host, definition: Any): Array<string> =>

@@ -56,6 +56,9 @@ export interface Steps {
   readonly apply: (operation: typeof UpdateDocument.Type) => Effect.Effect<unknown, unknown>
 }
 
+/** The handler has written a file that does not exist, and that its caller has not sent. */
+export class UnknownFile extends Error {}
+
 /** `draft` has the changes of that write. */
 export const attach = Effect.fnUntraced(function* (draft: Draft, steps: Steps) {
   const sent = isOwnCall(steps.sent, yield* Acting) ? undefined : steps.sent
@@ -68,7 +71,7 @@ export const attach = Effect.fnUntraced(function* (draft: Draft, steps: Steps) {
       if (held.has(JSON.stringify(file))) continue
       const { fileId, isBare } = file
       const isSent = isIn(sent, fileId)
-      const unknown = () => (isSent ? denialOf(unknownFile) : new Error(unknownFile))
+      const unknown = () => (isSent ? denialOf(unknownFile) : new UnknownFile(unknownFile))
       const record = (yield* steps.getRecord(fileId))?.document as FileRecord | undefined
       if (record?.state !== "stored" || Number(record.freeAt) < oldestMs) {
         if (isBare && !isIn(sent, `"fileId":"${fileId}"`)) continue

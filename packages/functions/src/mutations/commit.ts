@@ -14,7 +14,7 @@ import type { WriteError } from "@distri/database/protocol/DatabaseError"
 import { pickDefined } from "@distri/database/protocol/pickDefined"
 import { collectionKeyOf, leaseMaxMs } from "@distri/database/protocol/transactionRequests"
 import { WrappedRpcError } from "@distri/rpc/server/Endpoint"
-import { isLackOfRoom, reasonOf } from "@distri/rpc/request/refusedValues"
+import { codeOfDefect, isLackOfRoom } from "@distri/rpc/request/refusedValues"
 import { CurrentRequest, redirect } from "@distri/rpc/request/RequestContext"
 import { DeadlineExceeded } from "@distri/rpc/request/RpcError"
 import { isFault } from "../protocol/isFault.ts"
@@ -53,7 +53,7 @@ export const lacksRoom = ({ id }: Call, exit: Exit.Exit<unknown, unknown>): bool
   Exit.isFailure(exit) &&
   id.place.seq === 0 &&
   Cause.hasDies(exit.cause) &&
-  isLackOfRoom(reasonOf(Cause.squash(exit.cause)))
+  isLackOfRoom(codeOfDefect(Cause.squash(exit.cause)))
 
 /** No commit checks that the key has no outcome, or stops an earlier commit of this call. */
 export const reportFull = (call: Call, exit: Exit.Exit<unknown, unknown>): ReplyOrRetry => {
@@ -66,7 +66,7 @@ export const reportFull = (call: Call, exit: Exit.Exit<unknown, unknown>): Reply
 export const toMutations = (round: Round, outcome: Outcomes.Outcome, tx?: Recorded) => {
   const { batch, large } = toCommit(tx)
   const mutation = Outcomes.toMutation(round.call.id, batch, outcome)
-  return [...round.fence, large ? { ...mutation, large } : mutation]
+  return round.fence.concat(large ? { ...mutation, large } : mutation)
 }
 
 const propose = (call: Call, tx: Transaction | undefined, operation: Commit["operation"]) => {

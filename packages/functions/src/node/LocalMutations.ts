@@ -8,6 +8,8 @@ import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
 import * as Data from "effect/Data"
 import * as Effect from "effect/Effect"
+import { memoize } from "effect/Function"
+import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import * as Scope from "effect/Scope"
 import { Database } from "@distri/database/node/Database"
@@ -36,19 +38,26 @@ export class NotCommitted extends Data.TaggedError("NotCommitted")<{
 }> {}
 
 /**
- * `block` gets the services of the calling fiber, and `db`. Its result and its error are texts, which the caller
- * encodes. `name` appears in errors and metrics, so a node should have few. Of the runs with one
- * `idempotencyKey`, on any nodes, one takes effect. With `beforeRetry`, a run does not fail with `NotCommitted`, but
- * tries again under the same key.
+ * `block` gets the services of the calling fiber, and `db`. Returns its result or its error; after an error, nothing is
+ * written. `name` appears in errors and metrics, so a node should have few.
  *
  * @category models
  */
-export type Run = (
+export type Run = <A, E>(
   name: string,
-  block: Effect.Effect<string, string>,
-  idempotencyKey?: string,
-  beforeRetry?: (error: NotCommitted) => Effect.Effect<void>
-) => Effect.Effect<string, string | NotCommitted>
+  block: Effect.Effect<A, E, unknown>,
+  options?: RunOptions<NoInfer<A | E>>
+) => Effect.Effect<Result.Result<A, E>, NotCommitted>
+
+/** @category models */
+export interface RunOptions<Outcome> {
+  /** How the log stores the result or the error. By default they stay in memory, and it stores only a number. */
+  readonly storedAs?: Schema.Codec<Outcome, string>
+  /** Of the runs with one key, on any nodes, one takes effect. The others read its outcome, so they need `storedAs`. */
+  readonly idempotencyKey?: string | undefined
+  /** With this, a run does not fail with `NotCommitted`, but tries again under the same key. */
+  readonly beforeRetry?: ((error: NotCommitted) => Effect.Effect<void>) | undefined
+}
 
 /** Whether this fiber runs a `"query"`, a `"mutation"` or a `"transaction"`. @category getters */
 export const enclosing = Effect.map(Isolation, ({ kind }) => kind)
@@ -69,8 +78,10 @@ export const make: Effect.Effect<Run, never, Database | Scope.Scope> = Effect.ge
   const withChannel = makeChannels(yield* mutations.random.ulid)
   const serviceOf = makeServices()
 
-  return ((name, block, idempotencyKey, beforeRetry) =>
+  const run: Run = (name, block, { beforeRetry, idempotencyKey, storedAs } = {}) =>
     withChannel((ownKey) => {
+      const { decode, encode } = storedAs ? codecOf(storedAs) : inMemory()
+      const encoded = Effect.mapBoth(block, { onSuccess: encode, onFailure: encode })
       const once = Effect.withFiber((fiber) => {
         const request = {
           idempotencyKey: idempotencyKey ?? ownKey,
@@ -82,28 +93,52 @@ export const make: Effect.Effect<Run, never, Database | Scope.Scope> = Effect.ge
           }
         }
         const context = Context.add(Context.merge(fiber.context, services), CurrentRequest, request)
-        const definition = { service: serviceOf(name), context, handler: () => block }
-        return Effect.catchCause(serve(definition, undefined, { context }), orNotCommitted)
+        const definition = { service: serviceOf(name), context, handler: () => encoded }
+        return Effect.matchCauseEffect(serve(definition as never, undefined, { context }), {
+          onSuccess: (text) => Effect.succeed(Result.succeed(decode(text))),
+          onFailure: (cause) => {
+            const error = Cause.squash(cause)
+            if (error instanceof Redirect || error instanceof WrappedRpcError)
+              return Effect.fail(toNotCommitted(error))
+            return Cause.hasFails(cause)
+              ? Effect.succeed(Result.fail(decode(error)))
+              : Effect.failCause(cause)
+          }
+        }) as Effect.Effect<Result.Result<never, never>, NotCommitted>
       })
       if (beforeRetry === undefined) return once
-      const untilKnown: typeof once = Effect.catchIf(
-        once,
-        (error) => error instanceof NotCommitted,
-        (error) => Effect.andThen(beforeRetry(error), untilKnown)
+      const untilKnown: typeof once = Effect.catchTag(once, "NotCommitted", (error) =>
+        Effect.andThen(beforeRetry(error), untilKnown)
       )
       return untilKnown
-    })) as Run
+    })
+  return run
 }) as never
 
+/** Between the result or the error of a block, and the text of its stored outcome. */
+interface OutcomeCodec {
+  readonly encode: (value: unknown) => string
+  readonly decode: (text: unknown) => unknown
+}
+
+const codecOf = memoize((schema: Schema.Codec<unknown, string>): OutcomeCodec => ({
+  encode: Schema.encodeSync(schema),
+  decode: Schema.decodeUnknownSync(schema)
+}))
+
+/** A block may run several times. The text says which of its runs has committed. */
+const inMemory = (): OutcomeCodec => {
+  const values: Array<unknown> = []
+  return { encode: (value) => `${values.push(value) - 1}`, decode: (text) => values[Number(text)] }
+}
+
 /** A request would go to another node after these. */
-const orNotCommitted = (cause: Cause.Cause<unknown>) => {
-  const error = Cause.squash(cause)
-  if (error instanceof Redirect)
-    return Effect.fail(new NotCommitted({ message: error.reason, isDeclined: !error.started }))
-  if (!(error instanceof WrappedRpcError)) return Effect.failCause(cause)
-  const { message } = error.error
-  const isStarved = error.error._tag === "DeadlineExceeded" && error.error.conflicts !== undefined
-  return Effect.fail(new NotCommitted({ message, ...(isStarved && { isStarved }) }))
+const toNotCommitted = (fault: Redirect | WrappedRpcError) => {
+  if (fault instanceof Redirect)
+    return new NotCommitted({ message: fault.reason, isDeclined: !fault.started })
+  const { error } = fault
+  const isStarved = error._tag === "DeadlineExceeded" && error.conflicts !== undefined
+  return new NotCommitted({ message: error.message, ...(isStarved && { isStarved }) })
 }
 
 /** The database keeps one outcome for each channel, and so for each block that runs at a time. */

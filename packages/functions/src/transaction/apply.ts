@@ -187,15 +187,12 @@ export const fail = (
   const tried = refused._tag === "BatchRefused" ? refused.position + 1 : 1
   const singles = singlesOf(operation).slice(0, tried)
   const ids = new Set(singles.flatMap(idsOf))
-  if (error._tag === "DuplicateKey") {
-    ids.add(error.id)
-    const cause = explainDuplicate(tx.draft.state, definition, error.index)
-    if (cause) Object.defineProperty(error, "message", { value: `${error.message}; ${cause}` })
-  }
+  const isDuplicate = error._tag === "DuplicateKey"
+  if (isDuplicate) ids.add(error.id)
   const { collection } = singles[0]!
   return Effect.andThen(
     Effect.forEach(ids, (id) => tx.get(collection, id)),
-    Effect.fail(error)
+    Effect.fail(isDuplicate ? explainDuplicate(tx.draft.state, definition, error) : error)
   )
 }
 

@@ -98,7 +98,7 @@ const readAll = Effect.fnUntraced(function* (
 })
 
 const tooLarge = ({ meter }: Transaction, { collection }: Any) =>
-  new Error(
+  new Limits.LimitExceeded(
     `${meter.name} must check too many documents of "${collection}" for "refuse" references into its cascade; delete the children first, in several mutations, or change those references to "cascade" or "clear"`
   )
 

@@ -1,5 +1,5 @@
 /** Turns failures into a status and problem details (RFC 9457). */
-import { sessionEnded } from "@distri/rpc/request/denial"
+import { kindOfDenial } from "@distri/rpc/request/denial"
 import { codeOf } from "@distri/rpc/request/refusedValues"
 import { STATUS_CODES } from "node:http"
 import type { Issue, ProblemDetails } from "../GatewayOptions.ts"
@@ -120,7 +120,7 @@ export const toProblem = (failure: Failure): Problem => {
   if (failure instanceof Problem) return failure
   const { message, retryAfterMs } = failure
   const code = codeOf(failure) ?? failure._tag
-  if (code === "NotAuthorized" && message.endsWith(sessionEnded))
+  if (code === "NotAuthorized" && kindOfDenial(message) === "SessionEnded")
     return new Problem(401, message, { code, headers: invalidToken })
   const headers = retryAfterMs ? { "retry-after": String(Math.ceil(retryAfterMs / 1000)) } : {}
   return new Problem(statusByTag.get(code) ?? 409, detailByTag[code] ?? message, { code, headers })

@@ -7,6 +7,7 @@
  * Recovery therefore copies the active segment to a new file and syncs the copy before relying on it (WA8).
  * The copy also omits the remains of a torn (partly written) record.
  */
+import * as Data from "effect/Data"
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import * as SecureRandom from "effect/crypto/SecureRandom"
@@ -121,21 +122,32 @@ export const openFolder = Effect.fnUntraced(function* (folder: Folder, owner: Ow
   return { incarnation, names, recovered, tail } satisfies OpenedFolder
 })
 
-/** Locks any node's folder and reads its log without changing it. Returns a message if no log is readable. */
+/** `issue` continues the name of the folder. */
+export class NoReadableLog extends Data.TaggedError("NoReadableLog")<{
+  readonly reason: "Empty" | "Damaged"
+  readonly issue: string
+}> {}
+
+/** Locks any node's folder and reads its log without changing it. Fails if no log is readable. */
 export const inspectFolder = Effect.fnUntraced(function* (folder: Folder) {
   const identity = yield* readIdentity(folder)
   if (identity === undefined)
-    return "is not the data folder of a node: it has no readable identity file"
+    return yield* empty("is not the data folder of a node: it has no readable identity file")
   yield* folder.disk.lock(folder.directory)
   const outcome = yield* replaySegments(folder, yield* folder.disk.list(folder.directory))
   if (outcome?._tag === "Corruption")
-    return `is damaged at byte ${outcome.offset} of ${outcome.file} (${outcome.problem}); use the folder of another node`
+    return yield* new NoReadableLog({
+      reason: "Damaged",
+      issue: `is damaged at byte ${outcome.offset} of ${outcome.file} (${outcome.problem}); use the folder of another node`
+    })
   if (outcome === undefined || outcome.state.lastIndex === 0)
-    return "holds no log entries; use the folder of a node that was a voter"
+    return yield* empty("holds no log entries; use the folder of a node that was a voter")
   const { restored, state } = outcome
   const snapshot = SnapshotFiles.make(folder, state).read(restored.snapshot.reference)
   return { cluster: identity.cluster, node: identity.node, log: state.log, restored, snapshot }
 })
+
+const empty = (issue: string) => new NoReadableLog({ reason: "Empty", issue })
 
 const emptyTail: WalTail = { sequence: 0, checksum: 0, sealed: [], active: undefined }
 

@@ -4,13 +4,13 @@ import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import { memoize } from "effect/Function"
 import { FailureSink } from "./FailureSink.ts"
-import { reasonOf } from "./refusedValues.ts"
+import { codeOfDefect } from "./refusedValues.ts"
 
 const intervalNanos = 60_000_000_000n
 
 /** Whether `cause` is a `DatabaseFull`, wraps one, or is the failure of a call that met one. */
 export const isDatabaseFull = (cause: Cause.Cause<unknown>): boolean =>
-  reasonOf(Cause.squash(cause))?.startsWith("DatabaseFull:") === true
+  codeOfDefect(Cause.squash(cause)) === "DatabaseFull"
 
 /** Each node has a sink of its own. */
 const lastLoggedOf = memoize<FailureSink, Map<string, bigint>>(() => new Map())

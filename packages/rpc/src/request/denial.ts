@@ -12,8 +12,16 @@ const prefix = "NotAuthorized: "
 /** The journal of a workflow keeps only the name and the message of a defect. */
 const name = "DistriDenial"
 
-/** How the `reason` ends after a lookup has failed. A gateway answers it with status 401. */
+/** How the `reason` begins if the call lacks a user. */
+export const needsUser = "it needs a user"
+/** How the `reason` ends after a lookup has failed. */
 export const sessionEnded = "the session of its user has ended; log in again"
+
+/** Why a call is `NotAuthorized`. The wire and the stored outcomes have only the text of its `reason`. */
+export const kindOfDenial = (reason: string): "NoUser" | "SessionEnded" | "Refused" => {
+  if (reason.endsWith(sessionEnded)) return "SessionEnded"
+  return reason.startsWith(needsUser) ? "NoUser" : "Refused"
+}
 
 export const denialOf = (reason: string): Error =>
   Object.assign(new Error(reason), { name, [shownToCaller]: prefix + reason })
@@ -34,4 +42,4 @@ export const toNotAuthorized = (service: string, cause: Cause.Cause<unknown>) =>
 }
 
 export const hasSessionEnded = (exit: Exit.Exit<unknown, unknown>): boolean =>
-  Exit.isFailure(exit) && deniedFor(exit.cause)?.endsWith(sessionEnded) === true
+  Exit.isFailure(exit) && kindOfDenial(deniedFor(exit.cause) ?? "") === "SessionEnded"

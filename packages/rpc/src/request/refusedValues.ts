@@ -29,9 +29,9 @@ const mixed = new Set(["FilterError", "InvalidCommand", "InvalidQuery"])
 const aboutValue =
   /an id is|at most \d+ (?:bytes|values|characters|clauses|paths|fields)|half of a character|a field name|finite|\d levels|beyond 2|whole number|segment|no field (?:is named|has a name)/
 
-/** Whether a code or a reason says that there is no room, so that the same call may succeed later. */
-export const isLackOfRoom = (reason = ""): boolean =>
-  /^(?:ClusterStorage|Collection|Database)Full\b/.test(reason)
+/** Whether a code says that there is no room, so that the same call may succeed later. */
+export const isLackOfRoom = (code: string | undefined): boolean =>
+  ["ClusterStorageFull", "CollectionFull", "DatabaseFull"].includes(code!)
 
 /** For the `shownToCaller` of a defect. */
 export const reasonFor = (code: string): string => `${code}: ${textByCode.get(code)}`
@@ -44,16 +44,24 @@ export const codeOf = (error: unknown): string | undefined => {
   return code && textByCode.has(code) ? code : undefined
 }
 
-const ownReasonOf = (error: unknown): string | undefined => {
+const ownCodeOf = (error: unknown): string | undefined => {
   const { _tag, issue } = Object(error)
   const code = codeOf(error) ?? _tag
   const isMistake = mixed.has(_tag) && !aboutValue.test(issue)
-  return textByCode.has(code) && !isMistake ? reasonFor(code) : undefined
+  return textByCode.has(code) && !isMistake ? code : undefined
+}
+
+/** The refusal for which `defect` stands, if any. That of a stored outcome or of another thread has only its reason. */
+export const codeOfDefect = (defect: unknown): string | undefined => {
+  if (Predicate.hasProperty(defect, shownToCaller))
+    return /^(\w+): /.exec(String(defect[shownToCaller]))?.[1]
+  const { cause, reason } = Object(defect)
+  return ownCodeOf(defect) ?? ownCodeOf(reason) ?? ownCodeOf(cause)
 }
 
 /** What a caller may learn of `defect`. */
 export const reasonOf = (defect: unknown): string | undefined => {
   if (Predicate.hasProperty(defect, shownToCaller)) return String(defect[shownToCaller])
-  const { cause, reason } = Object(defect)
-  return ownReasonOf(defect) ?? ownReasonOf(reason) ?? ownReasonOf(cause)
+  const code = codeOfDefect(defect)
+  return code && reasonFor(code)
 }

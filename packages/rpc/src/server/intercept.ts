@@ -8,6 +8,7 @@ import { RequestId } from "effect/rpc/RpcMessage"
 import type * as RpcMiddleware from "effect/rpc/RpcMiddleware"
 import * as Verdict from "../base/Verdict.ts"
 import type { Identity } from "../request/Access.ts"
+import { needsUser } from "../request/denial.ts"
 import { compiledJson } from "../codec/json/compiledJson.ts"
 import * as Parts from "../codec/values/Parts.ts"
 import { Limiter } from "../service/Limit.ts"
@@ -42,7 +43,7 @@ export const userOf = (
     Result.fail(new NotAuthorized({ service: service._tag, reason }))
   if (text === undefined)
     return refuse(
-      "it needs a user, and the call has none; log in at the gateway, or give the call a user"
+      `${needsUser}, and the call has none; log in at the gateway, or give the call a user`
     )
   if (isLocal !== true && !mayVouch(identity, trust))
     return refuse(

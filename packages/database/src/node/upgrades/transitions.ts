@@ -15,6 +15,7 @@ import { memoize } from "effect/Function"
 import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
 import * as Builds from "@distri/store/state/Builds"
+import { DuplicateKey } from "@distri/store/command/Refusal"
 import { columnOf, isSparse } from "@distri/store/state/IndexKeys"
 import type { State } from "@distri/store/state/State"
 import * as Tree from "@distri/store/tree/Tree"
@@ -50,15 +51,24 @@ export const isRetired = (definition: Any, key: string): boolean =>
   definition.expires !== key &&
   !definition.indexes.some(({ keys }) => keys.map(pathOf).includes(pathOf(key)))
 
-export const migrationAdvice = `that index belongs to an earlier schema, and "distri migrate" removes it`
+/** A duplicate in an index that only an earlier schema has. On the wire it is a plain `DuplicateKey`. */
+export class RetiredDuplicate extends DuplicateKey {
+  override get message() {
+    return `${super.message}; that index belongs to an earlier schema, and "distri migrate" removes it`
+  }
+}
 
 /** An upgrade that spreads its input keeps a removed field. Its index holds until the migration, for a rollback. */
-export const explainDuplicate = (state: State, definition: Any, name: string) =>
+export const explainDuplicate = (
+  state: State,
+  definition: Any,
+  error: DuplicateKey
+): DuplicateKey =>
   storedIn(state, definition)
-    ?.indexes.find((each) => each.name === name)
+    ?.indexes.find(({ name }) => name === error.index)
     ?.keys.some((key) => isRetired(definition, key))
-    ? migrationAdvice
-    : undefined
+    ? new RetiredDuplicate({ collection: error.collection, index: error.index, id: error.id })
+    : error
 
 /** A unique index that exempts the documents without those of its paths that `mayLack` selects. */
 const sparse = (index: Index, mayLack: (key: string) => boolean): Index => {

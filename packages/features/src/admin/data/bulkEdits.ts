@@ -2,6 +2,7 @@
 import * as Effect from "effect/Effect"
 import * as Equal from "effect/Equal"
 import * as Layer from "effect/Layer"
+import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import * as Struct from "effect/Struct"
 import { FieldsSchema } from "@distri/store/command/Command"
@@ -12,10 +13,11 @@ import type { Fields } from "@distri/store/value/Value"
 import * as Work from "@distri/store/Work"
 import type * as Collection from "@distri/database/collection/Collection"
 import type { FunctionHost } from "@distri/database/node/FunctionHost"
-import { unknownFile } from "@distri/database/node/files/fileRecords"
 import { isSystemCollection } from "@distri/database/node/replica/systemCollections"
 import type { Trigger } from "@distri/database/node/triggers/triggers"
 import { DbRead } from "@distri/functions/DbRead"
+import { UnknownFile } from "@distri/functions/files/attach"
+import { LimitExceeded } from "@distri/functions/limits"
 import type * as LocalMutations from "@distri/functions/node/LocalMutations"
 import type * as LocalQueries from "@distri/functions/node/LocalQueries"
 import * as RequiredMembers from "@distri/functions/transaction/requiredMembers"
@@ -79,12 +81,12 @@ const refuse = (defect: unknown, place: { readonly position?: number } = {}) => 
   if (isReason(defect)) return Effect.fail(new EditRefused({ ...place, reason: defect }))
   if (!(defect instanceof Error)) return Effect.die(defect)
   const { message: issue } = defect
-  if (issue === unknownFile) {
+  if (defect instanceof UnknownFile) {
     const reason = new InvalidDocument({ path: "fileId", issue })
     return Effect.fail(new EditRefused({ ...place, reason }))
   }
-  const isLimit = [FindMatches, EditDocuments].some(({ _tag }) => issue.startsWith(_tag))
-  return isLimit || "path" in defect ? Effect.fail(invalid(issue)) : Effect.die(defect)
+  const isInvalid = defect instanceof LimitExceeded || "path" in defect
+  return isInvalid ? Effect.fail(invalid(issue)) : Effect.die(defect)
 }
 
 const findMatches = Effect.fnUntraced(function* (
@@ -180,15 +182,15 @@ const run = Effect.fnUntraced(function* (
       reason instanceof EditRefused ? reason : new EditRefused({ ...trace.place, reason })
     ),
     // A mutation that fails writes nothing.
-    Effect.flatMap((counts) => (isDryRun ? Effect.fail(counts) : Effect.succeed(counts))),
-    Effect.mapBoth({ onSuccess: Schema.encodeSync(Outcome), onFailure: Schema.encodeSync(Outcome) })
-  ) as Effect.Effect<string, string>
-  const key = isDryRun ? undefined : (yield* CurrentRequest).idempotencyKey
+    Effect.flatMap((counts) => (isDryRun ? Effect.fail(counts) : Effect.succeed(counts)))
+  )
+  const idempotencyKey = isDryRun ? undefined : (yield* CurrentRequest).idempotencyKey
+  const options = { idempotencyKey, storedAs: Outcome }
   const [mutations, triggered] = [yield* node.mutations, new Set<string>()]
   let skipsAll = false
   const skips = (trigger: Trigger) => skipsAll || skipped.includes(Restores.nameOf(trigger))
   const commit = Effect.suspend(() =>
-    asOperator(mutations(EditDocuments._tag, block, key), { skips, triggered })
+    asOperator(mutations(EditDocuments._tag, block, options), { skips, triggered })
   )
   const committing = Effect.catchDefect(commit, (defect) => {
     // A trigger may have missed a document that the real run stores first.
@@ -197,21 +199,16 @@ const run = Effect.fnUntraced(function* (
     batch.isIncomplete = skipsAll = true
     return commit
   })
-  const text = yield* committing.pipe(
+  const outcome = yield* committing.pipe(
     // The refusal is stored under the same key, so that no earlier attempt can commit after it.
     Effect.catch((error) => {
-      isStarved = typeof error !== "string" && error.isStarved === true
+      isStarved = error.isStarved === true
       return isStarved ? committing : Effect.fail(error)
     }),
     Effect.catchDefect((defect) => refuse(defect, trace.place)),
-    Effect.catch((error) => {
-      if (typeof error === "string") return Effect.succeed(error)
-      return error._tag === "NotCommitted"
-        ? redirect(error.message, { started: !isDryRun })
-        : Effect.fail(error)
-    })
+    Effect.catchTag("NotCommitted", ({ message }) => redirect(message, { started: !isDryRun })),
+    Effect.map(Result.merge)
   )
-  const outcome = Schema.decodeSync(Outcome)(text)
   if (outcome instanceof EditRefused) return yield* outcome
   const seen = isDryRun && triggered.size > 0 ? { triggered: [...triggered] } : {}
   const kept = batch && mode === "dry" && { draft: yield* batch.keep }

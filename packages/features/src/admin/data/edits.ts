@@ -135,43 +135,16 @@ const decodeEdit = (bytes: Uint8Array) =>
     (issue) => new InvalidCommand({ path: "operation", issue })
   )
 
-const asText = <S extends Schema.Codec<unknown, unknown>>(schema: S) =>
-  Schema.fromJsonString(Schema.toCodecJson(schema))
-
-const Counts = asText(
-  Schema.Struct({
-    matched: Schema.Natural,
-    modified: Schema.Natural,
-    id: Schema.String,
-    hash: Schema.optionalKey(Schema.String)
-  })
-)
-const EditError = asText(EditDocument.errorSchema)
 const isEditError = Schema.is(EditDocument.errorSchema)
 
 const commit = (run: LocalMutations.Run, definition: Collection.Any, edit: Edit) =>
-  run(
-    EditDocument._tag,
-    asSystem(apply(definition, edit)).pipe(
-      Effect.mapBoth({
-        onSuccess: Schema.encodeSync(Counts),
-        onFailure: Schema.encodeSync(EditError)
-      })
-    ) as Effect.Effect<string, string>
-  ).pipe(
-    asOperator,
-    Effect.tapError((error) =>
-      typeof error !== "string" && "isDeclined" in error && error.isDeclined
-        ? redirect(error.message)
-        : Effect.void
+  asOperator(run(EditDocument._tag, asSystem(apply(definition, edit)))).pipe(
+    Effect.catch(({ isDeclined, message }) =>
+      isDeclined
+        ? redirect(message)
+        : Effect.fail(new Ambiguous({ id: `an edit of ${edit.collection}` }))
     ),
-    Effect.mapBoth({
-      onSuccess: Schema.decodeSync(Counts),
-      onFailure: (error) =>
-        typeof error === "string"
-          ? Schema.decodeSync(EditError)(error)
-          : new Ambiguous({ id: `an edit of ${edit.collection}` })
-    }),
+    Effect.flatMap(Effect.fromResult),
     // To a mutation, most refusals of the database are defects.
     Effect.catchDefect((defect) => (isEditError(defect) ? Effect.fail(defect) : Effect.die(defect)))
   )

@@ -9,7 +9,7 @@ import type { LogIndex } from "@distri/store/value/LogIndex"
 import type { Fields } from "@distri/store/value/Value"
 import type * as Collection from "@distri/database/collection/Collection"
 import { completeUpdate } from "@distri/database/collection/defaults/completeUpdate"
-import { migrationAdvice } from "@distri/database/node/upgrades/transitions"
+import { RetiredDuplicate } from "@distri/database/node/upgrades/transitions"
 import { DbRead } from "@distri/functions/DbRead"
 import { type DbOperation, DbWrite } from "@distri/functions/DbWrite"
 import { CurrentTransaction } from "@distri/functions/transaction/Transaction"
@@ -43,7 +43,7 @@ const known = (origin: Origin, before: Fields = {}) => (origin === "operator" ? 
 const writer = DbWrite.useSync(
   (write) => (definition: Collection.Any, operation: DbOperation) =>
     Effect.mapError(write(definition, operation), (error) =>
-      error._tag === "DuplicateKey" && error.message.endsWith(migrationAdvice)
+      error instanceof RetiredDuplicate
         ? new InvalidDocument({ path: "", issue: error.message })
         : error
     )
