@@ -65,10 +65,16 @@ export const readFirstPage = (state: State.State, filter: object): number => {
   return result._tag === "Page" ? result.page.found.length : 0
 }
 
+const callNobody = () => () => Effect.die("this node has no peers")
+
 const SingleNodeTransport = Layer.succeed(RaftTransport, {
   addresses: Effect.succeed([]),
-  call: () => () => Effect.die("this node has no peers"),
+  call: callNobody,
+  callAddress: callNobody,
+  nodeAt: () => undefined,
   send: () => Effect.void,
+  trySend: () => false,
+  disconnect: () => Effect.void,
   resetBackoff: () => {}
 })
 

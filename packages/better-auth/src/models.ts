@@ -12,7 +12,8 @@ import * as Schema from "effect/Schema"
 import { chunksOf, dedupe } from "effect/Array"
 import * as Collection from "@distri/database/collection/Collection"
 import type { Fields } from "@distri/store/value/Value"
-import { batchMember, type Find, type WriteCheck } from "@distri/database/collection/batchMember"
+import { batchMember } from "@distri/database/collection/batchMember"
+import type { Find, WriteCheck } from "@distri/database/collection/writeChecks"
 import { ownerRoleOf, requiredOwner } from "./owners.ts"
 
 type Table = BetterAuthDBSchema[string]

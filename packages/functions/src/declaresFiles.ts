@@ -4,7 +4,7 @@ import * as Schema from "effect/Schema"
 import type * as SchemaAST from "effect/SchemaAST"
 import type { Any } from "@distri/database/collection/schema/Definition"
 import { isStoredFile } from "@distri/database/protocol/StoredFile"
-import { mapChildren } from "@distri/rpc/codec/values/Parts"
+import { mapChildren } from "@distri/rpc/base/effectInternals"
 
 /** `onEncoded` is called for a part that has a file, but whose encoded form has none. */
 const findFile = (root: SchemaAST.AST, onEncoded?: () => void): boolean => {

@@ -1,19 +1,20 @@
 /** Validates the options of a gateway, and applies their defaults. */
+import * as Duration from "effect/Duration"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import * as Option from "effect/Option"
+import * as Schema from "effect/Schema"
 import { DatabaseServices } from "@distri/database/node/DatabaseServices"
 import type * as Query from "@distri/functions/Query"
 import { memoryBudgets } from "@distri/rpc/base/memoryBudgets"
 import * as Options from "@distri/rpc/base/Options"
+import { withDefaults } from "@distri/rpc/base/withDefaults"
 import { addressHeader, needsAddress } from "@distri/rpc/service/Limit"
 import { Load } from "@distri/rpc/base/Load"
 import * as Service from "@distri/rpc/service/Service"
 import * as User from "@distri/rpc/service/User"
 import * as Address from "@distri/rpc/transport/Address"
 import { ListenFailed } from "@distri/rpc/transport/Transport"
-import * as Duration from "effect/Duration"
-import * as Effect from "effect/Effect"
-import * as Layer from "effect/Layer"
-import * as Option from "effect/Option"
-import * as Schema from "effect/Schema"
 import type { GatewayLimits, GatewayOptions } from "./GatewayOptions.ts"
 import * as Auth from "./auth.ts"
 import { checkExposed } from "./exposed.ts"
@@ -175,7 +176,7 @@ const limitsOf = (
     64 * mebibyte,
     Math.max(memoryBudgets(heapBytes).bodies, bodyBytesMax)
   )
-  const limits = Options.withDefaults(
+  const limits = withDefaults(
     { bodyBytesMax, bufferBytesMax, streamsMax: 4000, requestsMax: 10_000 },
     given
   )

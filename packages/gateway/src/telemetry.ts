@@ -1,9 +1,9 @@
 /** Records a span and a duration for each request, by OpenTelemetry's conventions. */
-import { boundaries } from "@distri/rpc/wire/Instruments"
-import * as Tracing from "@distri/rpc/wire/Tracing"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Metric from "effect/Metric"
+import { boundaries } from "@distri/rpc/wire/durationBuckets"
+import * as Tracing from "@distri/rpc/wire/Tracing"
 import type { Exchange } from "./http/exchange.ts"
 import type { Route } from "./http/route.ts"
 

@@ -17,6 +17,7 @@ import type { LogStorage } from "../../log/src/storage/LogStorage.ts"
 import * as MemoryStorage from "../../log/src/storage/MemoryStorage.ts"
 import { LogServices } from "../../log/src/protocol/LogServices.ts"
 import { SeededRandom } from "../seededRandom.ts"
+import { raftTransportOf } from "./raftTransportOf.ts"
 
 /** A running node. */
 export interface Running {
@@ -52,7 +53,7 @@ export const makeNetwork = Effect.gen(function* () {
           ? Effect.fail(new CallFailed({ started: false, refused: true }))
           : Effect.succeed(found)
       })
-    return RaftTransport.of({
+    return raftTransportOf({
       addresses: Effect.succeed(known.filter((other) => other !== from)),
       call: (to) =>
         ((service, payload) =>

@@ -1,7 +1,4 @@
 import { assert, it } from "@effect/vitest"
-import { withVoters } from "@distri/raft/membership/Configuration"
-import type { Snap } from "@distri/raft/Message"
-import { bootstrapState, joining } from "@distri/raft/Restored"
 import * as Context from "effect/Context"
 import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Deferred from "effect/Deferred"
@@ -9,6 +6,9 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
+import { withVoters } from "@distri/raft/membership/Configuration"
+import type { Snap } from "@distri/raft/Message"
+import { bootstrapState, joining } from "@distri/raft/Restored"
 import { Halt } from "@distri/rpc/base/Halt"
 import type { LogClient } from "../src/raft/logClient.ts"
 import * as RaftLog from "../src/RaftLog.ts"
@@ -18,6 +18,7 @@ import { LogStorage } from "../src/storage/LogStorage.ts"
 import * as MemoryStorage from "../src/storage/MemoryStorage.ts"
 import { cluster } from "../../harness/log/raftNodes.ts"
 import { entry } from "../../harness/log/batches.ts"
+import { raftTransportOf } from "../../harness/log/raftTransportOf.ts"
 
 const old = LogId.make("old")
 const next = LogId.make("next")
@@ -175,7 +176,7 @@ const make = Effect.gen(function* () {
   return { fetched, abandon, interrupted, state, start }
 })
 
-const noPeers = RaftTransport.of({
+const noPeers = raftTransportOf({
   addresses: Effect.succeed([]),
   call: () => () => Effect.die("not used") as never,
   resetBackoff: () => {},

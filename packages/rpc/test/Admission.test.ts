@@ -1,6 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import * as fc from "fast-check"
 import * as Admission from "../src/admission/pure/Admission.ts"
+import type { Arrival } from "../src/admission/pure/AdmissionDecision.ts"
 import { Overloaded } from "../src/request/RpcError.ts"
 
 const limits: Admission.Limits = {
@@ -28,7 +29,7 @@ const ready = (overrides: Partial<Admission.Limits> = {}) => {
   return state
 }
 
-const arrival = (id: number, overrides: Partial<Admission.Arrival> = {}): Admission.Arrival => ({
+const arrival = (id: number, overrides: Partial<Arrival> = {}): Arrival => ({
   id,
   connection: id,
   isFromNode: false,
@@ -41,7 +42,7 @@ const arrival = (id: number, overrides: Partial<Admission.Arrival> = {}): Admiss
   ...overrides
 })
 
-const take = (state: Admission.State, id: number, overrides: Partial<Admission.Arrival> = {}) => {
+const take = (state: Admission.State, id: number, overrides: Partial<Arrival> = {}) => {
   const decision = Admission.admit(state, arrival(id, overrides))
   assert.strictEqual(decision._tag, "Accepted")
   return Admission.completeUpload(state, id, overrides.nowMs ?? 0)
@@ -94,7 +95,7 @@ describe("Admission", () => {
     assert.deepStrictEqual(take(state, 4, { service: "Wide" }), [{ _tag: "Start", id: 4 }])
   })
 
-  it.each<readonly [string, Partial<Admission.Arrival>, string]>([
+  it.each<readonly [string, Partial<Arrival>, string]>([
     ["a body over the limit", { bytes: 401 }, "BodyTooLarge"],
     ["no time left", { remainingMs: 0 }, "DeadlineExceeded"],
     ["a full heap", { heapRatio: 0.9 }, "memory"],
@@ -257,7 +258,7 @@ describe("Admission", () => {
 
   it("[CL10] a service that is always answered still has limits for each connection", () => {
     const state = ready()
-    const ask = (id: number, overrides: Partial<Admission.Arrival> = {}) =>
+    const ask = (id: number, overrides: Partial<Arrival> = {}) =>
       Admission.admit(state, arrival(id, { service: "Stats", connection: 1, ...overrides }))
     assert.deepInclude(ask(1, { bytes: 5000 }), { reason: "BodyTooLarge", maxBytes: 4096 })
     for (let id = 2; id < 66; id++) assert.strictEqual(ask(id)._tag, "Accepted")

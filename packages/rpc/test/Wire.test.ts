@@ -2,9 +2,11 @@ import { assert, describe, it } from "@effect/vitest"
 import * as Bytes from "effect/Bytes"
 import * as Hex from "effect/encoding/Hex"
 import * as Result from "effect/Result"
+import * as Schema from "effect/Schema"
 import * as fc from "fast-check"
 import { UpdateInfo } from "../src/wire/UpdateInfo.ts"
 import * as Wire from "../src/wire/Wire.ts"
+import { WireError } from "../src/wire/wireError.ts"
 import { Overloaded } from "../src/request/RpcError.ts"
 
 const read = (head: Uint8Array, body: Uint8Array = new Uint8Array()) =>
@@ -26,8 +28,30 @@ const someSize = fc.oneof(
 )
 const someBytes = (maxLength: number) => fc.uint8Array({ maxLength })
 
+const Name = Schema.String.check(Schema.isMaxLength(Wire.nameMaxLength))
+const NonNegative = Wire.LoadHead.fields.version
+const RequestHead = Schema.Struct({
+  target: Schema.Struct({
+    service: Name,
+    mode: Schema.Literals(["typed", "bytes", "compact", "tolerant"]),
+    params: Schema.optionalKey(Schema.Array(Schema.String)),
+    fingerprint: Schema.optionalKey(Name)
+  }),
+  size: NonNegative,
+  remainingMs: NonNegative,
+  idempotencyKey: Schema.UndefinedOr(Name),
+  log: Name,
+  seen: NonNegative
+})
+const ReplyHead = Schema.Struct({
+  outcome: Schema.Literals(["success", "failure", "refused", "open"]),
+  size: NonNegative,
+  load: Wire.LoadHead,
+  refusal: Schema.optionalKey(WireError)
+})
+
 describe("Wire", () => {
-  it.prop("[WI1] a request reads back", { head: Wire.RequestHead }, ({ head }) => {
+  it.prop("[WI1] a request reads back", { head: RequestHead }, ({ head }) => {
     const id = head.size >>> 0
     const body = new TextEncoder().encode(head.target.service)
     const frame = Wire.encodeRequest(id, { ...head, target: { ...head.target } })
@@ -35,7 +59,7 @@ describe("Wire", () => {
     assert.deepStrictEqual(kept(read(frame, body)), kept(expected))
   })
 
-  it.prop("[WI1] a reply reads back", { head: Wire.ReplyHead }, ({ head }) => {
+  it.prop("[WI1] a reply reads back", { head: ReplyHead }, ({ head }) => {
     const body = Uint8Array.of(1, 2, 3)
     const message = read(Wire.encodeReply(7, head), body)
     assert.deepStrictEqual(kept(message), kept({ _tag: "Reply", id: 7, head, body }))

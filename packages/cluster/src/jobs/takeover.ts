@@ -11,12 +11,12 @@
  * next (`leases/pure/Poison.ts`). That is why by default a job is not signed at once, and why no
  * signature counts after a crash.
  */
-import { NodeRequests } from "@distri/features/node/NodeRequests"
-import { Database } from "@distri/database/node/Database"
 import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import * as Stream from "effect/Stream"
+import { NodeRequests } from "@distri/features/node/NodeRequests"
+import { Database } from "@distri/database/node/Database"
 import { fromLocalReplica, type Job, Jobs, open } from "../storage/collections.ts"
 import { dateOf } from "../storage/envelopes.ts"
 import { followJobs } from "./changes.ts"
@@ -42,8 +42,6 @@ const tickWhileAny = (jobs: ReadonlyMap<unknown, unknown>, step: Effect.Effect<u
 }
 
 const all = { concurrency: "unbounded", discard: true } as const
-
-export type Signer = Effect.Success<ReturnType<typeof makeSigner>>
 
 export const makeSigner = Effect.fnUntraced(function* ({ update }: Outcomes) {
   const process = (yield* NodeRequests).processes?.self

@@ -1,10 +1,10 @@
 /** The writes that reach a run from outside, and so have no claim. */
-import { Database } from "@distri/database/node/Database"
-import { guardWrite } from "@distri/database/node/guardWrite"
-import type { WriteError } from "@distri/database/protocol/DatabaseError"
-import type { SingleOperation } from "@distri/store/command/Command"
 import { PersistenceError } from "effect/cluster/ClusterError"
 import * as Effect from "effect/Effect"
+import { Database } from "@distri/database/node/Database"
+import { guardWrite } from "@distri/rpc/calls/isolation"
+import type { WriteError } from "@distri/database/protocol/DatabaseError"
+import type { SingleOperation } from "@distri/store/command/Command"
 import type { Commit } from "../storage/groupCommit.ts"
 import * as Transaction from "../storage/transaction.ts"
 

@@ -7,8 +7,6 @@
  *
  * Steps and messages inherit these services. `inEngine` makes them behave as usual there.
  */
-import { Isolation } from "@distri/database/node/guardWrite"
-import type { AnyFiber } from "@distri/rpc/base/effectInternals"
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
 import { SecureRandom } from "effect/crypto/SecureRandom"
@@ -18,6 +16,8 @@ import { memoize } from "effect/Function"
 import * as Random from "effect/Random"
 import * as Record from "effect/Record"
 import * as Stream from "effect/Stream"
+import { Isolation } from "@distri/rpc/calls/isolation"
+import type { AnyFiber } from "@distri/rpc/base/effectInternals"
 import { OnHttpRequest } from "../storage/effectInternals.ts"
 import { hashOf } from "../storage/envelopes.ts"
 import type { Replay } from "./replay.ts"

@@ -20,7 +20,8 @@ import type { CallError } from "@distri/rpc/calls/CallError"
 import { databaseKey } from "@distri/database/protocol/databaseKey"
 import type { Documents } from "@distri/database/protocol/Documents"
 import { guardWrite } from "@distri/rpc/calls/isolation"
-import * as Options from "@distri/rpc/base/Options"
+import type * as Options from "@distri/rpc/base/Options"
+import { withDefaults } from "@distri/rpc/base/withDefaults"
 import { Client } from "../Client.ts"
 
 /**
@@ -155,16 +156,12 @@ const define = Effect.fnUntraced(function* (
   { bytesMax, entriesMax: documentsMax }: Bounds
 ) {
   const layout = { expires: "expires", indexes: [{ name: "written", keys: ["written"] }] }
-  const named = (others: typeof defaults) =>
-    Options.withDefaults(others, { bytesMax, documentsMax })
+  const named = (others: typeof defaults) => withDefaults(others, { bytesMax, documentsMax })
   yield* execute({ _tag: "CreateCollection", ...layout, ...named(defaults) }).pipe(
     Effect.catchTag("CollectionExists", () => Effect.void)
   )
   const described = yield* documents.describe(collection)
-  const stored = Options.withDefaults(
-    defaults,
-    Struct.pick(described, ["bytesMax", "documentsMax"])
-  )
+  const stored = withDefaults(defaults, Struct.pick(described, ["bytesMax", "documentsMax"]))
   const wanted = named(stored)
   if (!Equal.equals(wanted, stored))
     yield* execute({ _tag: "AlterCollection", ...layout, ...wanted })

@@ -15,7 +15,7 @@ import type { Unavailable } from "@distri/log/protocol/ReplicatedLog"
 import { millisOf } from "@distri/rpc/base/millisOf"
 import { ConnectionPool } from "@distri/rpc/nodes/ConnectionPool"
 import { NameRegistry } from "@distri/rpc/nodes/NameRegistry"
-import { heard, NodeTable } from "@distri/rpc/nodes/NodeTable"
+import { NodeTable } from "@distri/rpc/nodes/NodeTable"
 import { Server } from "@distri/rpc/server/Server"
 import * as ServerConnection from "@distri/rpc/server/ServerConnection"
 import type { NodeId, NodeState } from "@distri/rpc/wire/UpdateInfo"
@@ -231,6 +231,6 @@ const makeConnectionContext = Effect.fnUntraced(function* (
         ? Effect.andThen(claimName(inbound, info), acceptReport(sender, info))
         : acceptReport(sender, info),
     onClose: releaseName,
-    onHeartbeat: (sender) => heard(table, sender)
+    onHeartbeat: table.heard
   }
 })

@@ -2,6 +2,7 @@
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Options from "@distri/rpc/base/Options"
+import { withDefaults } from "@distri/rpc/base/withDefaults"
 
 /** @category configuration */
 export interface PeerLimits {
@@ -63,5 +64,5 @@ const checkLimits = Options.checker(
 /** The provided limits, checked, and with a default for each that is not set. @internal */
 export const currentPeerLimits: Effect.Effect<PeerLimits> = Effect.map(PeerLimits, (limits) => {
   checkLimits(limits)
-  return Options.withDefaults(defaultPeerLimits, limits)
+  return withDefaults(defaultPeerLimits, limits)
 })

@@ -1,7 +1,7 @@
 /** Placement in virtual time: what the rule does to queues, not what it does in one call. */
 import { assert, describe, it } from "@effect/vitest"
-import * as Placement from "@distri/rpc/nodes/pure/Placement"
 import { measure } from "./herd.ts"
+import { recordEnd, recordStart } from "../nodes/observations.ts"
 
 const equal = (nodes: number) => Array.from({ length: nodes }, () => 1)
 
@@ -53,8 +53,8 @@ describe("equal nodes", () => {
           for (const [i, node] of ids.entries()) {
             const subject = { node, service: "Work", nowMs: 0 }
             const tookMs = firstMs[i] ?? meanMs
-            Placement.recordStart(state, subject)
-            Placement.recordEnd(state, {
+            recordStart(state, subject)
+            recordEnd(state, {
               ...subject,
               outcome: { _tag: "Answered" },
               elapsedMs: tookMs

@@ -6,7 +6,9 @@
 import * as Placement from "@distri/rpc/nodes/pure/Placement"
 import type { NodeId } from "@distri/rpc/wire/UpdateInfo"
 import type { NodeView } from "@distri/rpc/nodes/pure/NodeTable"
+import * as NodeStats from "@distri/rpc/nodes/pure/NodeStats"
 import { reportOf, seeded } from "./support.ts"
+import { recordEnd, recordLoad, recordStart } from "../nodes/observations.ts"
 
 export interface Herd {
   readonly capacities: ReadonlyArray<number>
@@ -20,7 +22,7 @@ export interface Herd {
   readonly repliesTell?: boolean
   readonly seed?: number
   /** What each router has seen before the first job. */
-  readonly before?: (state: Placement.State, nodes: ReadonlyArray<NodeId>) => void
+  readonly before?: (state: NodeStats.State, nodes: ReadonlyArray<NodeId>) => void
   /** A node that is broken now fails its requests in 1 ms, without a queue. */
   readonly broken?: (node: number, nowMs: number) => boolean
 }
@@ -49,7 +51,7 @@ export const measure = (herd: Herd): Measured => {
   const random = seeded(herd.seed ?? 7)
   const exponential = () => -Math.log(1 - random())
   const total = capacities.reduce((a, b) => a + b, 0)
-  const states = Array.from({ length: routers }, Placement.make)
+  const states = Array.from({ length: routers }, NodeStats.make)
   const departures = heap<Departure>((departure) => departure.atMs)
   const queue = capacities.map(() => 0)
   const freeAtMs = capacities.map((capacity) => Array.from({ length: capacity }, () => 0))
@@ -83,12 +85,11 @@ export const measure = (herd: Herd): Measured => {
     const common = { node: ids[node]!, service: "Work", nowMs }
     const outcome = { _tag: failed ? "Failed" : "Answered" } as const
     queue[node]!--
-    Placement.recordEnd(state, { ...common, outcome, elapsedMs: nowMs - startedAtMs })
+    recordEnd(state, { ...common, outcome, elapsedMs: nowMs - startedAtMs })
     if (failed) return
-    if (herd.repliesTell !== false)
-      Placement.recordLoad(state, { ...common, load: loadOf(node), meanMs })
+    if (herd.repliesTell !== false) recordLoad(state, { ...common, load: loadOf(node), meanMs })
   }
-  const choose = (state: Placement.State) => {
+  const choose = (state: NodeStats.State) => {
     const request = { service: "Work", nowMs, random }
     const choice = Placement.choose(state, { ...request, candidates: views, exclude: new Set() })
     if (choice._tag === "Chosen") return choice.node
@@ -97,7 +98,7 @@ export const measure = (herd: Herd): Measured => {
     if (herd.probes !== false) {
       for (const { info } of choice.nodes) {
         const load = loadOf(nodeOf.get(info.node)!)
-        Placement.recordLoad(state, { node: info.node, service: "Work", nowMs, load, meanMs })
+        recordLoad(state, { node: info.node, service: "Work", nowMs, load, meanMs })
       }
     }
     return Placement.chooseByScore(state, { ...request, nodes: choice.nodes })
@@ -114,7 +115,7 @@ export const measure = (herd: Herd): Measured => {
     const router = Math.floor(random() * routers)
     const chosen = choose(states[router]!)
     const node = nodeOf.get(chosen)!
-    Placement.recordStart(states[router]!, { node: chosen, service: "Work", nowMs })
+    recordStart(states[router]!, { node: chosen, service: "Work", nowMs })
     const failed = herd.broken?.(node, nowMs) ?? false
     const servers = freeAtMs[node]!
     const first = servers.indexOf(Math.min(...servers))

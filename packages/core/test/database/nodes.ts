@@ -11,9 +11,10 @@ import { LogMember } from "@distri/log/protocol/LogMember"
 import * as RaftLog from "@distri/log/RaftLog"
 import { type Caller, RaftTransport } from "@distri/log/protocol/RaftTransport"
 import { ClusterId, LogId, LogIndex, ReplicatedLog } from "@distri/log/protocol/ReplicatedLog"
-import * as SingleNodeLog from "../../../harness/log/SingleNodeLog.ts"
 import * as MemoryStorage from "@distri/log/storage/MemoryStorage"
 import { LogServices } from "@distri/log/protocol/LogServices"
+import * as SingleNodeLog from "../../../harness/log/SingleNodeLog.ts"
+import { raftTransportOf } from "../../../harness/log/raftTransportOf.ts"
 
 const cluster = ClusterId.make("test")
 
@@ -103,7 +104,7 @@ export const replicaLog = (
     Layer.provide(
       Layer.succeed(
         RaftTransport,
-        RaftTransport.of({
+        raftTransportOf({
           addresses: Effect.succeed([writerNode]),
           call: () => call,
           send: () => Effect.void,

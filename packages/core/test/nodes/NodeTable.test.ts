@@ -27,9 +27,9 @@ const heard = (nowMs: number): Table.Event => ({
 })
 const ticked = (nowMs: number): Table.Event => ({ _tag: "Ticked", nowMs })
 const run = (...events: ReadonlyArray<Table.Event>) =>
-  events.reduce<readonly [Table.State, ReadonlyArray<Table.Command>]>(
+  events.reduce<readonly [Table.State, boolean]>(
     ([state], event) => Table.step(state, event),
-    [Table.initial, []]
+    [Table.initial, false]
   )
 const statusAfter = (...events: ReadonlyArray<Table.Event>) =>
   run(...events)[0].nodes.get(A)?.status
@@ -58,7 +58,7 @@ it("[CL23] a heartbeat keeps a node up", () => {
   assert.strictEqual(statusAfter(reported(life(1), 0), heard(2_000), ticked(4_999)), "up")
   assert.strictEqual(statusAfter(reported(life(1), 0), heard(2_000), ticked(5_000)), "suspect")
   // Nothing is published, because neither report nor status has changed.
-  assert.deepStrictEqual(run(reported(life(1), 0), heard(2_000))[1], [])
+  assert.isFalse(run(reported(life(1), 0), heard(2_000))[1])
   assert.isUndefined(statusAfter(heard(0)))
 })
 
@@ -81,7 +81,7 @@ it("[CL3] two incarnations of a node do not keep replacing each other", () => {
   const former = reported(life(2), 6_000, 6_000)
   const [state] = run(reported(life(2), 0), present)
   assert.strictEqual(state.nodes.get(A)!.info.incarnation, 1)
-  assert.deepStrictEqual(Table.step(state, former)[1], [])
+  assert.isFalse(Table.step(state, former)[1])
   // A new incarnation is accepted, however recent the last report is.
   const next = Table.step(state, reported(life(3), 6_000, 10))[0]
   assert.strictEqual(next.nodes.get(A)!.info.incarnation, 3)
@@ -97,14 +97,14 @@ it("[CL3] time that runs backwards violates an invariant", () => {
   assert.throws(() => run(ticked(10), ticked(9)), /CL3/)
 })
 
-it("publishes only the nodes that changed", () => {
+it("publishes only when a node has changed", () => {
   const first = reported(life(1, 1), 0)
-  assert.deepStrictEqual(run(first)[1], [{ _tag: "Publish", changed: [A] }])
-  assert.deepStrictEqual(run(first, first)[1], [])
-  assert.deepStrictEqual(run(first, ticked(1_000))[1], [])
-  assert.deepStrictEqual(run(first, ticked(3_000))[1], [{ _tag: "Publish", changed: [A] }])
-  assert.deepStrictEqual(run(first, ticked(600_000))[1], [{ _tag: "Publish", changed: [A] }])
-  assert.deepStrictEqual(run({ _tag: "ConnectionBroke", node: A, nowMs: 0 })[1], [])
+  assert.isTrue(run(first)[1])
+  assert.isFalse(run(first, first)[1])
+  assert.isFalse(run(first, ticked(1_000))[1])
+  assert.isTrue(run(first, ticked(3_000))[1])
+  assert.isTrue(run(first, ticked(600_000))[1])
+  assert.isFalse(run({ _tag: "ConnectionBroke", node: A, nowMs: 0 })[1])
 })
 
 it("[CL25] the table holds at most 1,024 nodes", () => {

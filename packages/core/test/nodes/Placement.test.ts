@@ -1,10 +1,12 @@
 import { assert, describe, it } from "@effect/vitest"
 import * as Schema from "effect/Schema"
-import { long } from "../../../harness/tags.ts"
 import type { NodeView } from "@distri/rpc/nodes/pure/NodeTable"
 import * as Placement from "@distri/rpc/nodes/pure/Placement"
 import type { NodeId, UpdateInfo } from "@distri/rpc/wire/UpdateInfo"
+import * as NodeStats from "@distri/rpc/nodes/pure/NodeStats"
+import { long } from "../../../harness/tags.ts"
 import { nodeId, reportOf, seeded, service } from "../cloud/support.ts"
+import { recordEnd, recordLoad, recordStart } from "./observations.ts"
 
 const viewOf = (
   node: number | string,
@@ -22,7 +24,7 @@ const never = new Set<NodeId>()
 
 /** Places requests for the service "Work", on a clock that the test controls. */
 const world = (seed = 1) => {
-  const state = Placement.make()
+  const state = NodeStats.make()
   const random = seeded(seed)
   const common = { service: "Work", nowMs: 0 }
   return {
@@ -31,23 +33,23 @@ const world = (seed = 1) => {
       Placement.choose(state, { ...common, random, candidates, exclude }),
     chooseByScore: (nodes: Placement.Pair) =>
       Placement.chooseByScore(state, { ...common, random, nodes }),
-    start: (node: NodeId) => Placement.recordStart(state, { ...common, node }),
+    start: (node: NodeId) => recordStart(state, { ...common, node }),
     finish: (
       node: NodeId,
-      outcome: Placement.Outcome["_tag"],
+      outcome: NodeStats.Outcome["_tag"],
       elapsedMs = 30,
       retryAfterMs = 500
     ) => {
       const ended = { ...common, node, elapsedMs }
-      Placement.recordEnd(state, { ...ended, outcome: { _tag: outcome, retryAfterMs } })
+      recordEnd(state, { ...ended, outcome: { _tag: outcome, retryAfterMs } })
     },
     observe: (node: NodeId, inFlight: number, meanMs = 30) =>
-      Placement.recordLoad(state, { ...common, node, load: { inFlight, queued: 0 }, meanMs })
+      recordLoad(state, { ...common, node, load: { inFlight, queued: 0 }, meanMs })
   }
 }
 type World = ReturnType<typeof world>
 
-const serve = (w: World, node: NodeId, outcome: Placement.Outcome["_tag"], elapsedMs = 30) => {
+const serve = (w: World, node: NodeId, outcome: NodeStats.Outcome["_tag"], elapsedMs = 30) => {
   w.start(node)
   w.finish(node, outcome, elapsedMs)
 }
@@ -316,11 +318,11 @@ describe("nodes that fail", () => {
   it("[CL6] a node that fails in one service still serves the others", () => {
     const w = world()
     fail(w, nodeId(0), 5)
-    const state = Placement.make()
+    const state = NodeStats.make()
     for (let i = 0; i < 5; i++) {
       const failed = { service: "Broken", node: nodeId(0), nowMs: 0 }
-      Placement.recordStart(state, failed)
-      Placement.recordEnd(state, { ...failed, outcome: { _tag: "Failed" }, elapsedMs: 1 })
+      recordStart(state, failed)
+      recordEnd(state, { ...failed, outcome: { _tag: "Failed" }, elapsedMs: 1 })
     }
     const random = seeded(1)
     const seen = Array.from({ length: 50 }, () =>
@@ -386,12 +388,12 @@ long(it.prop)(
 )
 
 it("forgets a node that got no request for ten minutes", () => {
-  const state = Placement.make()
+  const state = NodeStats.make()
   const common = { service: "Work", node: A, nowMs: 0 }
   const busyNode = { ...common, node: B }
-  Placement.recordStart(state, common)
-  Placement.recordStart(state, busyNode)
-  Placement.recordEnd(state, { ...common, outcome: { _tag: "Answered" }, elapsedMs: 1 })
+  recordStart(state, common)
+  recordStart(state, busyNode)
+  recordEnd(state, { ...common, outcome: { _tag: "Answered" }, elapsedMs: 1 })
   const random = seeded(1)
   const later = { service: "Work", nowMs: 700_000, random, candidates: [], exclude: never }
   Placement.choose(state, later)

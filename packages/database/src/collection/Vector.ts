@@ -11,7 +11,8 @@
 import * as Schema from "effect/Schema"
 import { dimensionsMax } from "@distri/store/command/Limits"
 import { cosineTo, isVector, quantize, squareOf } from "@distri/store/vector/Vector"
-import { dimensionsKey, wrongDimensions } from "./schema/vectorFields.ts"
+import { dimensionsKey } from "@distri/rpc/codec/json/vectorLists"
+import { wrongDimensions } from "./schema/vectorFields.ts"
 
 /**
  * The direction of a list of numbers, in one byte for each dimension. Documents, filters and payloads all use this form.

@@ -9,8 +9,6 @@ import { pickDefined } from "../protocol/pickDefined.ts"
 import { insertedIdOf } from "./defaults/resolve.ts"
 import type { WriteCheck } from "./writeChecks.ts"
 
-export type { Find, WriteCheck } from "./writeChecks.ts"
-
 export const batchMember: WriteCheck["batchMember"] = (operation) => {
   if (operation._tag !== "UpdateDocuments" || (operation.limit === undefined && !operation.upsert))
     return { operation, toResult: (written) => written }

@@ -5,7 +5,7 @@
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import { type Caller, CallFailed, RaftTransport } from "@distri/log/protocol/RaftTransport"
-import { type Unreachable, ConnectionPool, keepOnly } from "@distri/rpc/nodes/ConnectionPool"
+import { type Unreachable, ConnectionPool } from "@distri/rpc/nodes/ConnectionPool"
 import {
   sendRequest,
   type ClientConnection,
@@ -85,7 +85,7 @@ export const makeRaftTransport = (
         .get(node as NodeId)
         ?.trySendRaft(frame) === true,
     isConnected: (node) => pool.connected().has(node as NodeId),
-    disconnect: (node) => keepOnly(pool, (other) => other !== node),
+    disconnect: (node) => pool.keepOnly((other) => other !== node),
     resetBackoff: (node) => pool.resetBackoff(node)
   })
 

@@ -1,11 +1,11 @@
 /** Gives each call of a page the claim of its user, and each mutation its position. */
+import * as Effect from "effect/Effect"
 import { askBeforeUnload } from "@distri/core/client/askBeforeUnload"
-import type { CallSpec, RunCall } from "@distri/rpc/calls/Interceptor"
+import type { CallSpec, RunCall } from "@distri/rpc/calls/call"
 import { countdown } from "@distri/rpc/calls/timeouts"
 import { LiveService } from "@distri/functions/protocol/LiveService"
 import * as Position from "@distri/rpc/request/Position"
 import * as Service from "@distri/rpc/service/Service"
-import * as Effect from "effect/Effect"
 import * as Wire from "../websocket/wire.ts"
 import type { Session } from "./Session.ts"
 

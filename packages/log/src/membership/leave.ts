@@ -6,16 +6,16 @@
  * manages the members on the leader. A sole voter first waits until its autopilot has promoted a successor:
  * a live learner, or another node that asks to join.
  */
-import type { IncarnationId } from "@distri/raft/IncarnationId"
-import { members } from "@distri/raft/membership/Configuration"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
+import type { IncarnationId } from "@distri/raft/IncarnationId"
+import { members } from "@distri/raft/membership/Configuration"
 import { JoinLog, type JoinRequest, LeaveLog } from "../protocol/LogServices.ts"
 import type { RaftNode } from "../raft/RaftNode.ts"
-import { callAt, isDisconnected, nodeAt, type RaftTransport } from "../protocol/RaftTransport.ts"
+import { isDisconnected, type RaftTransport } from "../protocol/RaftTransport.ts"
 import { type ClusterId, LogId, Unavailable } from "../protocol/ReplicatedLog.ts"
 import type { Autopilot } from "./autopilot.ts"
-import { transferLeadership, unresponsiveAfterMs, pollUntil } from "./leadershipTransfer.ts"
+import { pollUntil, transferLeadership, unresponsiveAfterMs } from "./leadershipTransfer.ts"
 import { fullMeshMax } from "./pure/PollTargets.ts"
 import { nodeOf } from "../pure/VoterPolicy.ts"
 
@@ -157,7 +157,7 @@ const awaitSuccessor = (
     : Effect.flatMap(transport.addresses, (addresses) => {
         const areAllStopping = () =>
           addresses.every((address) =>
-            autopilot.isStoppingToo(nodeAt(transport, address) ?? address, leavingSinceMs)
+            autopilot.isStoppingToo(transport.nodeAt(address) ?? address, leavingSinceMs)
           )
         return pollUntil(() => autopilot.hasSuccessor || isIsolated() || areAllStopping())
       })
@@ -176,16 +176,15 @@ const announceLeaving = (
     return Effect.forEach(
       otherAddresses.filter((address) => isFullMesh || mayBeConnected(transport, address)),
       (address) =>
-        callAt(transport, address)(JoinLog, { cluster, id, durability, leaves: isLeaving }).pipe(
-          Effect.timeoutOption(notifyTimeout),
-          Effect.ignore
-        ),
+        transport
+          .callAddress(address)(JoinLog, { cluster, id, durability, leaves: isLeaving })
+          .pipe(Effect.timeoutOption(notifyTimeout), Effect.ignore),
       { concurrency: "unbounded", discard: true }
     )
   })
 
 const mayBeConnected = (transport: RaftTransport["Service"], address: string) =>
-  !isDisconnected(transport, nodeAt(transport, address) ?? address)
+  !isDisconnected(transport, transport.nodeAt(address) ?? address)
 
 const sendLeaveRequest = ({
   cluster,

@@ -9,15 +9,8 @@
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import * as Result from "effect/Result"
-import { type JoinResponse, JoinLog, type JoinRequest } from "../protocol/LogServices.ts"
-import {
-  callAt,
-  CallFailed,
-  disconnect,
-  isConnected,
-  nodeAt,
-  type RaftTransport
-} from "../protocol/RaftTransport.ts"
+import { JoinLog, type JoinRequest, type JoinResponse } from "../protocol/LogServices.ts"
+import { CallFailed, isConnected, type RaftTransport } from "../protocol/RaftTransport.ts"
 import * as PollTargets from "./pure/PollTargets.ts"
 import { nodeOf } from "../pure/VoterPolicy.ts"
 
@@ -101,10 +94,7 @@ export const make = Effect.fnUntraced(function* (
     logId = local.log
     members = local.members
     const nodeByAddress = new Map(
-      (yield* transport.addresses).map((address) => [
-        address,
-        nodeAt(transport, address) ?? address
-      ])
+      (yield* transport.addresses).map((address) => [address, transport.nodeAt(address) ?? address])
     )
     const state = {
       ...local,
@@ -130,13 +120,13 @@ export const make = Effect.fnUntraced(function* (
  * lost retransmission, so the old connection may stay silent for as long again as the network was down.
  */
 const prepareRedial = (transport: RaftTransport["Service"], address: string) => {
-  const node = nodeAt(transport, address)
+  const node = transport.nodeAt(address)
   if (node === undefined) return Effect.void
   // A connection that opens only during the request has not had its time.
   const wasConnected = isConnected(transport, node)
   return Effect.suspend(() => {
     transport.resetBackoff(node)
-    return wasConnected ? disconnect(transport, node) : Effect.void
+    return wasConnected ? transport.disconnect(node) : Effect.void
   })
 }
 
@@ -161,7 +151,8 @@ const makePoller = Effect.fnUntraced(function* (
       inFlight.add(address)
       noneInFlight.closeUnsafe()
       const onSilence = isMember() ? prepareRedial(transport, address) : Effect.void
-      return callAt(transport, address)(JoinLog, buildRequest()).pipe(
+      const call = transport.callAddress(address)
+      return call(JoinLog, buildRequest()).pipe(
         Effect.timeoutOption(requestTimeoutMs),
         Effect.flatMap((reply) => Effect.fromOption(reply)),
         Effect.tapErrorTag("NoSuchElementError", () => onSilence),
@@ -173,14 +164,13 @@ const makePoller = Effect.fnUntraced(function* (
         })
       )
     })
+  const startPoll = (address: string) => Effect.forkIn(pollAddress(address), scope)
 
   return Effect.fnUntraced(function* (addresses: ReadonlyArray<string>) {
     for (const [address, { endedAtMs }] of outcomes)
       if (nowMs() - endedAtMs > outcomeMaxAgeMs) outcomes.delete(address)
     const idleAddresses = addresses.filter((address) => !inFlight.has(address))
-    yield* Effect.forEach(idleAddresses, (address) => Effect.forkIn(pollAddress(address), scope), {
-      discard: true
-    })
+    yield* Effect.forEach(idleAddresses, startPoll, { discard: true })
     if (addresses.length > 0) {
       yield* Effect.yieldNow
       yield* Effect.timeoutOption(noneInFlight.await, stageWaitMs)
@@ -198,7 +188,7 @@ const makePoller = Effect.fnUntraced(function* (
     const responders = new Set(succeeded.map(({ reply }) => nodeOf(reply.id)))
     const isUnreachable = (address: string) =>
       !succeeded.some((other) => other.address === address) &&
-      !responders.has(nodeAt(transport, address) ?? "")
+      !responders.has(transport.nodeAt(address) ?? "")
     // Drop this node's own reply: one of the addresses may be an alias of this node.
     replyById.delete(buildRequest().id)
     const refused = recent

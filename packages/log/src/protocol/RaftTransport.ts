@@ -5,7 +5,7 @@
  * request with a reply.
  */
 import * as Context from "effect/Context"
-import * as Effect from "effect/Effect"
+import type * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import type * as Service from "@distri/rpc/service/Service"
 
@@ -38,8 +38,7 @@ export type Caller = <S extends Service.Any>(
 
 /**
  * Sends requests and Raft messages to other nodes. A `node` parameter is a node's name. Network addresses are
- * needed too, because a node's name is unknown until it has replied. Use an optional member through its
- * function in this module, which supplies the default.
+ * needed too, because a node's name is unknown until it has replied.
  *
  * @category services
  */
@@ -50,45 +49,27 @@ export class RaftTransport extends Context.Service<
     readonly addresses: Effect.Effect<ReadonlyArray<string>>
     /** Calls a node by its name. */
     readonly call: (node: string) => Caller
-    /** Calls the node at an address. A transport whose addresses are node names omits this and `nodeAt`. */
-    readonly callAddress?: (address: string) => Caller
+    /** Calls the node at an address.  */
+    readonly callAddress: (address: string) => Caller
     /** The name of the node last seen or reported at an address. */
-    readonly nodeAt?: (address: string) => string | undefined
+    readonly nodeAt: (address: string) => string | undefined
     /**
      * Sends `frame` (encoded Raft messages), connecting first if necessary. Waits while the send buffer is
      * full.
      */
     readonly send: (node: string, frame: Uint8Array) => Effect.Effect<void, CallFailed>
-    /**
-     * Sends `frame` synchronously if an open connection has room. If this method is absent or returns false,
-     * use `send`.
-     */
-    readonly trySend?: (node: string, frame: Uint8Array) => boolean
+    /** Sends `frame` synchronously if an open connection has room. If it returns false, use `send`. */
+    readonly trySend: (node: string, frame: Uint8Array) => boolean
     /** Whether a connection to the node is open. Absent if the transport cannot tell. */
     readonly isConnected?: (node: string) => boolean
     /** Stops using the connection to the node, so that the next call or frame dials a new one. */
-    readonly disconnect?: (node: string) => Effect.Effect<void>
+    readonly disconnect: (node: string) => Effect.Effect<void>
     /** A time that the node's wall clock has reached, if known. Without this method, a leader trusts its own. */
     readonly clockMsOf?: (node: string) => number | undefined
     /** Lets the transport redial the node at once. Called when a request has shown that the node is up. */
     readonly resetBackoff: (node: string) => void
   }
 >()("@distri/core/log/RaftTransport") {}
-
-/** Calls whichever node is at `address`. */
-export const callAt = (transport: RaftTransport["Service"], address: string): Caller =>
-  transport.callAddress?.(address) ?? transport.call(address)
-
-/** The name of the node at `address`, or undefined if it is not known yet. */
-export const nodeAt = (transport: RaftTransport["Service"], address: string): string | undefined =>
-  transport.nodeAt === undefined ? address : transport.nodeAt(address)
-
-/** Whether `frame` was sent synchronously. If not, use `send`. */
-export const trySend = (
-  transport: RaftTransport["Service"],
-  node: string,
-  frame: Uint8Array
-): boolean => transport.trySend?.(node, frame) === true
 
 /** Whether a connection to `node` is known to be open. False if the transport cannot tell. */
 export const isConnected = (transport: RaftTransport["Service"], node: string): boolean =>
@@ -97,9 +78,3 @@ export const isConnected = (transport: RaftTransport["Service"], node: string): 
 /** Whether `node` is known to have no open connection. False if the transport cannot tell. */
 export const isDisconnected = (transport: RaftTransport["Service"], node: string): boolean =>
   transport.isConnected?.(node) === false
-
-/** Makes the next call or frame dial anew, if the transport can. */
-export const disconnect = (
-  transport: RaftTransport["Service"],
-  node: string
-): Effect.Effect<void> => transport.disconnect?.(node) ?? Effect.void

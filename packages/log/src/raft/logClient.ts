@@ -15,7 +15,7 @@ import {
   ReadEntries,
   ReadSnapshot
 } from "../protocol/LogServices.ts"
-import { callAt, type Caller, CallFailed, type RaftTransport } from "../protocol/RaftTransport.ts"
+import { type Caller, CallFailed, type RaftTransport } from "../protocol/RaftTransport.ts"
 import {
   Ambiguous,
   type AppendError,
@@ -113,7 +113,8 @@ export const make = (transport: RaftTransport["Service"], cluster: ClusterId): L
 
   const barrier = ({ log, node }: Target) =>
     Effect.catchTag(requestBarrier(transport.call(node), log), "LogRegressed", failUnavailable)
-  const barrierAt = (address: string, log: LogId) => requestBarrier(callAt(transport, address), log)
+  const barrierAt = (address: string, log: LogId) =>
+    requestBarrier(transport.callAddress(address), log)
 
   const entries: LogClient["entries"] = (target, from) =>
     awaitReply(

@@ -13,13 +13,13 @@
  * Here, `peer` has Raft's meaning: another member, identified by `node/incarnation`. An append is Raft's
  * AppendEntries message (`App`).
  */
+import * as Effect from "effect/Effect"
 import { entryBytes } from "@distri/raft/Entry"
 import type { IncarnationId } from "@distri/raft/IncarnationId"
 import type { App, AppResp, Message } from "@distri/raft/Message"
 import type { RaftView } from "@distri/raft/RaftView"
-import * as Effect from "effect/Effect"
 import { nodeOf } from "../pure/VoterPolicy.ts"
-import { isDisconnected, type RaftTransport, trySend } from "../protocol/RaftTransport.ts"
+import { isDisconnected, type RaftTransport } from "../protocol/RaftTransport.ts"
 import * as Frame from "./pure/Frame.ts"
 
 /** The limits of one outbox. Further messages are dropped, which is safe because Raft resends. */
@@ -196,7 +196,7 @@ export class PeerSenders {
     const { messages, pingTarget } = takeAll(outbox)
     const encoded = Frame.encode(log, messages, frameMaxBytes)
     const frames = pingTarget === undefined ? encoded : [...encoded, Frame.empty(log)]
-    const firstUnsent = frames.findIndex((frame) => !trySend(transport, outbox.node, frame))
+    const firstUnsent = frames.findIndex((frame) => !transport.trySend(outbox.node, frame))
     if (firstUnsent === -1) return
     outbox.isBlocked = true
     const recipients = new Set(messages.map((message) => message.to))

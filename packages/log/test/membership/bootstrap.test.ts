@@ -1,16 +1,17 @@
 import { assert, it } from "@effect/vitest"
-import { withVoters } from "@distri/raft/membership/Configuration"
 import * as Clock from "effect/Clock"
 import * as SecureRandom from "effect/crypto/SecureRandom"
 import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Logger from "effect/Logger"
 import * as TestClock from "effect/testing/TestClock"
+import { withVoters } from "@distri/raft/membership/Configuration"
 import type { RaftNode } from "../../src/raft/RaftNode.ts"
 import * as Bootstrap from "../../src/membership/bootstrap.ts"
-import { CallFailed, RaftTransport } from "../../src/protocol/RaftTransport.ts"
+import { CallFailed } from "../../src/protocol/RaftTransport.ts"
 import { ClusterId, LogId } from "../../src/protocol/ReplicatedLog.ts"
-import type { JoinResponse, JoinRequest } from "../../src/protocol/LogServices.ts"
+import type { JoinRequest, JoinResponse } from "../../src/protocol/LogServices.ts"
+import { raftTransportOf } from "../../../harness/log/raftTransportOf.ts"
 
 it.effect("[LM20] an abandoned log is never rejoined", () =>
   Effect.gen(function* () {
@@ -123,7 +124,7 @@ const joining = Effect.fnUntraced(function* () {
     cluster: ClusterId.make("cloud"),
     durability: "memory",
     votersMax: 5,
-    transport: RaftTransport.of({
+    transport: raftTransportOf({
       addresses: Effect.succeed(["b"]),
       call: () => (_: unknown, asked: unknown) => call(asked as JoinRequest),
       send: () => Effect.void,

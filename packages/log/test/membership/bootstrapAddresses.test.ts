@@ -1,12 +1,12 @@
 import { assert, it } from "@effect/vitest"
-import type { Restored } from "@distri/raft/Restored"
 import * as Clock from "effect/Clock"
 import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
 import * as TestClock from "effect/testing/TestClock"
+import type { Restored } from "@distri/raft/Restored"
 import * as Bootstrap from "../../src/membership/bootstrap.ts"
-import { RaftTransport } from "../../src/protocol/RaftTransport.ts"
 import { ClusterId } from "../../src/protocol/ReplicatedLog.ts"
+import { raftTransportOf } from "../../../harness/log/raftTransportOf.ts"
 
 /** The voters of the log that a node founds, if any. `told` has the nodes at its known addresses. */
 const founded = Effect.fnUntraced(function* (id: string, told: Readonly<Record<string, string>>) {
@@ -18,7 +18,7 @@ const founded = Effect.fnUntraced(function* (id: string, told: Readonly<Record<s
     cluster: ClusterId.make("cloud"),
     durability: "memory",
     votersMax: 5,
-    transport: RaftTransport.of({
+    transport: raftTransportOf({
       addresses: Effect.succeed(Object.keys(told)),
       call: (node) => () => Effect.succeed(answer(node)) as never,
       send: () => Effect.void,

@@ -5,8 +5,9 @@ import * as Effect from "effect/Effect"
 import * as TestClock from "effect/testing/TestClock"
 import type { RaftNode } from "../../src/raft/RaftNode.ts"
 import * as Bootstrap from "../../src/membership/bootstrap.ts"
-import { CallFailed, RaftTransport } from "../../src/protocol/RaftTransport.ts"
+import { CallFailed } from "../../src/protocol/RaftTransport.ts"
 import { ClusterId } from "../../src/protocol/ReplicatedLog.ts"
+import { raftTransportOf } from "../../../harness/log/raftTransportOf.ts"
 
 describe("a node is alone", () => {
   it.effect("[LM18] if every address has refused connections for two seconds", () =>
@@ -87,7 +88,7 @@ const joining = Effect.fnUntraced(function* (options: {
     cluster: ClusterId.make("cloud"),
     durability: "memory",
     votersMax: 5,
-    transport: RaftTransport.of({
+    transport: raftTransportOf({
       addresses: Effect.succeed(["b", "c"]),
       call: () => () => answer,
       send: () => refused,

@@ -1,12 +1,13 @@
 import { assert, it } from "@effect/vitest"
-import type { Message } from "@distri/raft/Message"
 import * as Clock from "effect/Clock"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as TestClock from "effect/testing/TestClock"
+import type { Message } from "@distri/raft/Message"
 import { PeerSenders } from "../../src/raft/peerSenders.ts"
 import * as Frame from "../../src/raft/pure/Frame.ts"
-import { CallFailed, RaftTransport } from "../../src/protocol/RaftTransport.ts"
+import { CallFailed } from "../../src/protocol/RaftTransport.ts"
+import { raftTransportOf } from "../../../harness/log/raftTransportOf.ts"
 
 it.effect("[LM14] the outbox of a slow node is bounded, and drops the newest messages", () =>
   Effect.gen(function* () {
@@ -276,7 +277,7 @@ const make = Effect.gen(function* () {
   const gates = new Map<string, Deferred.Deferred<void, CallFailed>>()
   const unreachable: Array<string> = []
   const outsideQuorum = new Set<string>()
-  const transport = RaftTransport.of({
+  const transport = raftTransportOf({
     addresses: Effect.succeed([]),
     call: () => () => Effect.die("not used") as never,
     resetBackoff: () => {},

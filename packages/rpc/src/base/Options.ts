@@ -20,8 +20,6 @@ import * as Fiber from "effect/Fiber"
 import { parseDuration } from "./millisOf.ts"
 import { similarName } from "./similarName.ts"
 
-export { withDefaults } from "./withDefaults.ts"
-
 /** Returns `true` for a valid value, or else what a valid value is: "true or false". */
 export type Rule = (value: unknown) => true | string
 

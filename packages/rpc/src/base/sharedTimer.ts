@@ -101,7 +101,7 @@ const waitInWheel = (dueAtMs: () => number, onDue: () => boolean): Effect.Effect
 /** Sleeps for `ms`, or up to 500 ms longer. For periodic work that needs no precision. */
 export const coarseSleep = (ms: number): Effect.Effect<void> =>
   Effect.clockWith((clock) => {
-    const dueAtMs = Number(clock.monotonicTimeNanosUnsafe()) / 1e6 + ms
+    const dueAtMs = monotonicMsOf(clock) + ms
     return coarseSleepUntil(() => dueAtMs)
   })
 
@@ -135,6 +135,6 @@ export const coarseRepeat = (ms: number, action: () => boolean): Effect.Effect<v
 const tickUntilEmpty = Effect.fnUntraced(function* (wheel: TimerWheel, clock: Clock.Clock) {
   while (wheel.size > 0) {
     yield* Effect.sleep(tickMs)
-    wheel.tick(Number(clock.monotonicTimeNanosUnsafe()) / 1e6)
+    wheel.tick(monotonicMsOf(clock))
   }
 })

@@ -5,8 +5,6 @@ import { identity } from "effect/Function"
 import type { Pin } from "./pin.ts"
 import type { RunCall } from "./call.ts"
 
-export type { CallSpec, RunCall } from "./call.ts"
-
 /** A client reads it when it is built. */
 export const Interceptor = Context.Reference<(runCall: RunCall) => RunCall>(
   "@distri/core/client/Interceptor",

@@ -5,7 +5,6 @@
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
 import * as SecureRandom from "effect/crypto/SecureRandom"
-import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import * as Random from "effect/Random"
@@ -29,7 +28,6 @@ import type * as Service from "../service/Service.ts"
 import * as Tracing from "../wire/Tracing.ts"
 import type { NodeId } from "../wire/UpdateInfo.ts"
 import { nameMaxLength, paramsMaxLength } from "../wire/Wire.ts"
-import type { Address } from "../transport/Address.ts"
 import type { CallError } from "./CallError.ts"
 import { Interceptor } from "./Interceptor.ts"
 import * as RetryBudget from "./pure/RetryBudget.ts"
@@ -41,6 +39,7 @@ import { recordDuration } from "./clientTelemetry.ts"
 import { makeNodeSelector } from "./nodeSelector.ts"
 import * as GeneratedKey from "../request/GeneratedKey.ts"
 import { withChannels } from "./channels.ts"
+import type { CallOptions } from "./CallOptions.ts"
 
 /** The allowance for each parameter's framing in an encoded head, such as its length prefix. */
 const paramOverhead = 4
@@ -74,13 +73,6 @@ export type DecodeReply<A, E> = (
   unknownOutcome: CallError | undefined
 ) => Effect.Effect<A, E>
 
-/** See `CallOptions`. */
-interface Options {
-  readonly timeout?: Duration.Input
-  readonly idempotencyKey?: string
-  readonly node?: Address
-}
-
 /**
  * Runs a call and returns its decoded reply. The timeout starts when this function is called. `context` is
  * the context of the calling fiber.
@@ -88,7 +80,7 @@ interface Options {
 export type RunCall = <A, E>(
   context: Context.Context<never>,
   spec: CallSpec,
-  options: Options | undefined,
+  options: CallOptions | undefined,
   decode: DecodeReply<A, E>
 ) => Effect.Effect<A, E | CallError>
 
@@ -127,7 +119,7 @@ export const makeRunCall = Effect.gen(function* () {
   const startCall = <A, E>(
     context: Context.Context<never>,
     spec: CallSpec,
-    { idempotencyKey, node }: Options,
+    { idempotencyKey, node }: CallOptions,
     repeat: Repeat,
     startMs: number,
     timeoutMs: number,
@@ -216,7 +208,7 @@ export const withDurations =
     })
   }
 
-const noOptions: Options = {}
+const noOptions: CallOptions = {}
 
 /** The service's idempotency level, if a known node reports that service. */
 export const repeatOf = (

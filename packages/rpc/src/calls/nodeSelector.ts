@@ -74,11 +74,7 @@ export const makeNodeSelector = Effect.gen(function* () {
   const preferred = yield* PreferredNode
   if (preferred !== undefined) yield* Effect.forkScoped(stayConnected(pool, preferred.address))
 
-  const selectNow = (
-    service: string,
-    nowMs: number,
-    isMutation?: boolean
-  ): Selection | undefined => {
+  const selectNow: NodeSelector["selectNow"] = (service, nowMs, isMutation) => {
     const candidates = prefersLeader(service, isMutation)
       ? leaderAsCandidates(pool, table)
       : pool.connected()
@@ -88,11 +84,7 @@ export const makeNodeSelector = Effect.gen(function* () {
   }
 
   /** Interruptible only while it waits: a dropped ticket would count as in flight forever. */
-  const select = (
-    service: string,
-    exclude: ReadonlySet<NodeId>,
-    isMutation?: boolean
-  ): Effect.Effect<Selection, AttemptFailed> =>
+  const select: NodeSelector["select"] = (service, exclude, isMutation) =>
     Effect.uninterruptibleMask((restore) =>
       Effect.gen(function* () {
         const probe = makeProbe(pool, service)

@@ -171,8 +171,6 @@ const typeWithoutChecks = (ast: SchemaAST.AST, indexOf: IndexOf): Type => {
 const literalOf = (value: SchemaAST.LiteralValue) =>
   typeof value === "bigint" ? `${value}n` : JSON.stringify(value)
 
-export { representationOf }
-
 /** The name of a declaration, such as `Date`. @category getters */
 export const declarationName = (ast: SchemaAST.Declaration): string =>
   builtInName(ast) || (representationOf(ast).id ?? "declaration")

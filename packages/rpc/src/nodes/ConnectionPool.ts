@@ -14,20 +14,20 @@ import * as Layer from "effect/Layer"
 import * as Random from "effect/Random"
 import * as SubscriptionRef from "effect/SubscriptionRef"
 import type { ClientConnection, OpenError } from "../wire/ClientConnection.ts"
-import type { Hello } from "../wire/Handshake.ts"
 import type { NodeId } from "../wire/UpdateInfo.ts"
 import * as Address from "../transport/Address.ts"
 import type { Transport } from "../transport/Transport.ts"
 import { AddressBook, type Entry } from "./addressBook.ts"
 import { makeDial } from "./dial.ts"
 import { NodeTable } from "./NodeTable.ts"
+import type { Introduction } from "../wire/Handshake.ts"
 
 /** The identity of this process, and the first addresses to dial. @category models */
 export interface ConnectionPoolOptions {
   /** The initial addresses. One reachable node is enough. */
   readonly seeds: ReadonlyArray<Address.Address>
   /** Sent in the handshake: the cloud's name (`cluster`), and the node's name if this process is a node. */
-  readonly hello: Pick<Hello, "client" | "cluster" | "node" | "operator">
+  readonly hello: Introduction
 }
 
 /** An address and why it cannot be reached now. @category models */
@@ -50,11 +50,8 @@ export class ConnectionPool extends Context.Service<
     readonly nodeAt: (address: string) => NodeId | undefined
     /** Resets the dial backoff of a node from which a message has arrived. */
     readonly resetBackoff: (node: string) => void
-    /**
-     * Closes the connections to nodes that are not needed, once their pending requests have completed.
-     * `ConnectionPool.layer` always provides it; a test double may omit it.
-     */
-    readonly keepOnly?: (isNeeded: (node: NodeId) => boolean) => Effect.Effect<void>
+    /** Closes the connections to nodes that are not needed, once their pending requests have completed. */
+    readonly keepOnly: (isNeeded: (node: NodeId) => boolean) => Effect.Effect<void>
     /** Succeeds once a dial has found a node of a release that is too old (CL28). */
     readonly awaitOldRelease: Effect.Effect<Unreachable>
     /** The connection to `address`, dialled if there is none. Callers share one attempt. */
@@ -82,12 +79,6 @@ export class ConnectionPool extends Context.Service<
   ): Layer.Layer<ConnectionPool, never, NodeTable | Transport> =>
     Layer.effect(ConnectionPool, make(options))
 }
-
-/** `pool.keepOnly`. A pool without it keeps all connections. @category combinators */
-export const keepOnly = (
-  pool: ConnectionPool["Service"],
-  isNeeded: (node: NodeId) => boolean
-): Effect.Effect<void> => pool.keepOnly?.(isNeeded) ?? Effect.void
 
 /** If a dial takes longer than this, the next address is dialled in parallel. */
 const nextAddressAfter = "1 second"

@@ -35,16 +35,15 @@ export class NodeTable extends Context.Service<
 
     /**
      * Records a heartbeat: the last report of `node` is still current. If the node was suspect or down,
-     * returns an effect that the caller must run to update the status. `layer` always provides this member;
-     * a program's own table may omit it.
+     * returns an effect that the caller must run to update the status.
      */
-    readonly heard?: (node: NodeId) => Effect.Effect<void> | undefined
+    readonly heard: (node: NodeId) => Effect.Effect<void> | undefined
 
     /**
      * The monotonic time of the last report or heartbeat of `node`, or `-Infinity` if it is unknown. The time
-     * in `nodes` may be older, because a heartbeat alone does not update `nodes`. Optional, like `heard`.
+     * in `nodes` may be older, because a heartbeat alone does not update `nodes`.
      */
-    readonly heardAtMs?: (node: NodeId) => number
+    readonly heardAtMs: (node: NodeId) => number
 
     /** Records that the connection to `node` broke. `node` is suspect until its next report or heartbeat. */
     readonly broke: (node: NodeId) => Effect.Effect<void>
@@ -64,8 +63,8 @@ export class NodeTable extends Context.Service<
           state,
           Effect.fnUntraced(function* (current) {
             const nowMs = Number(yield* Clock.monotonicTimeNanos) / 1_000_000
-            const [next, changes] = Table.step(current, toEvent(nowMs))
-            if (changes.length > 0) yield* SubscriptionRef.set(nodes, next.nodes)
+            const [next, hasChanged] = Table.step(current, toEvent(nowMs))
+            if (hasChanged) yield* SubscriptionRef.set(nodes, next.nodes)
             return next
           })
         ).pipe(Effect.uninterruptible, halt.guard)
@@ -106,7 +105,3 @@ export class NodeTable extends Context.Service<
     })
   )
 }
-
-/** `table.heard`. A table without it ignores heartbeats. @category combinators */
-export const heard = (table: NodeTable["Service"], node: NodeId): Effect.Effect<void> | undefined =>
-  table.heard?.(node)

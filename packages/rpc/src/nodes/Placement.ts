@@ -23,20 +23,21 @@ import { NodeTable, type NodeView } from "./NodeTable.ts"
 import * as Algorithm from "./pure/Placement.ts"
 import { NodeId } from "../wire/UpdateInfo.ts"
 import type { Address } from "../transport/Address.ts"
+import * as NodeStats from "./pure/NodeStats.ts"
 
 /**
  * How a request ended, for placement.
  *
  * @category models
  */
-export type Outcome = Algorithm.Outcome
+export type Outcome = NodeStats.Outcome
 
 /**
  * The load that a node reports in each reply and in its answer to a probe.
  *
  * @category models
  */
-export type LoadReport = Algorithm.LoadReport
+export type LoadReport = NodeStats.LoadReport
 
 /**
  * One request to `node`. It counts as in flight until `done` is called; further calls of `done` do nothing.
@@ -127,12 +128,12 @@ export class Placement extends Context.Service<
       const prng = yield* Random.Random
       const random = () => prng.nextDoubleUnsafe()
       const now = () => Number(clock.monotonicTimeNanosUnsafe()) / 1_000_000
-      const state = Algorithm.make()
+      const state = NodeStats.make()
       const preferred = (yield* PreferredNode)?.node
 
       /** Wraps `done` in a closure, so that callers of `pick` may call it without its ticket as `this`. */
       const makeBoundTicket = (service: string, node: NodeId): Ticket => {
-        const ticket = new DefaultTicket(state, now, service, node, now())
+        const ticket = new DefaultTicket(NodeStats.recordsOf(state, node, service), now, now())
         return { node, done: (outcome, report) => ticket.done(outcome, report) }
       }
 
@@ -153,7 +154,7 @@ export class Placement extends Context.Service<
           probe(node).pipe(
             Effect.tap((report) =>
               Effect.sync(() =>
-                Algorithm.recordLoad(state, { ...report, node, service, nowMs: now() })
+                NodeStats.recordLoad(NodeStats.recordsOf(state, node, service), report, now())
               )
             ),
             Effect.timeoutOption(choice.waitMs),
@@ -179,7 +180,7 @@ export class Placement extends Context.Service<
           preferred
         })
         return choice._tag === "Chosen"
-          ? new DefaultTicket(state, now, service, choice.node, nowMs)
+          ? new DefaultTicket(NodeStats.recordsOf(state, choice.node, service), now, nowMs)
           : undefined
       }
 
@@ -191,41 +192,26 @@ export class Placement extends Context.Service<
 /** The ticket of `Placement.layer`. A class, because a closure per request would take twice the memory. */
 class DefaultTicket implements Ticket {
   readonly node: NodeId
-  readonly #state: Algorithm.State
   readonly #now: () => number
-  readonly #service: string
   readonly #startedAtMs: number
   /** The statistics that the reply updates. Cleared by `done`, so that a second call does nothing. */
-  #records: Algorithm.RequestRecords | undefined
+  #records: NodeStats.Records | undefined
 
-  constructor(
-    state: Algorithm.State,
-    now: () => number,
-    service: string,
-    node: NodeId,
-    startedAtMs: number
-  ) {
-    this.node = node
-    this.#state = state
+  constructor(records: NodeStats.Records, now: () => number, startedAtMs: number) {
+    this.node = records.node
     this.#now = now
-    this.#service = service
     this.#startedAtMs = startedAtMs
-    this.#records = Algorithm.recordStart(state, { node, service, nowMs: startedAtMs })
+    this.#records = records
+    NodeStats.recordStart(records, startedAtMs)
   }
 
-  done(outcome: Algorithm.Outcome, report?: LoadReport): void {
+  done(outcome: Outcome, report?: LoadReport): void {
     const records = this.#records
     if (records === undefined) return
     this.#records = undefined
-    const { node } = this
     const nowMs = this.#now()
-    const elapsedMs = nowMs - this.#startedAtMs
-    // The common case: `recordReply` does the work of both calls below, without their lookups.
-    if (outcome._tag === "Answered" && report !== undefined)
-      return Algorithm.recordReply(records, node, report, nowMs, elapsedMs)
-    const service = this.#service
-    Algorithm.recordEnd(this.#state, { node, service, outcome, nowMs, elapsedMs })
-    if (report !== undefined) Algorithm.recordLoad(this.#state, { ...report, node, service, nowMs })
+    NodeStats.recordEnd(records, outcome, nowMs - this.#startedAtMs, nowMs)
+    if (report !== undefined) NodeStats.recordLoad(records, report, nowMs)
   }
 }
 

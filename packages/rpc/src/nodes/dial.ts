@@ -13,14 +13,14 @@ import {
   type OpenError
 } from "../wire/ClientConnection.ts"
 import { nodeEntry as denyListEntry } from "../request/DenyList.ts"
-import type { Hello } from "../wire/Handshake.ts"
 import { byDefault, ProvidedDenyList } from "../request/providedDenyList.ts"
 import type { NodeId, UpdateInfo } from "../wire/UpdateInfo.ts"
 import { DialFailed, Transport } from "../transport/Transport.ts"
 import type { Unreachable } from "./ConnectionPool.ts"
 import type { NameRegistry } from "./NameRegistry.ts"
-import { heard, NodeTable } from "./NodeTable.ts"
+import { NodeTable } from "./NodeTable.ts"
 import { type AddressBook, backoffError, type Entry } from "./addressBook.ts"
+import type { Introduction } from "../wire/Handshake.ts"
 
 /** The key of `NameRegistry`. The class would bring its layer into every client, and only a node has one. */
 const Names = Context.Service<NameRegistry, NameRegistry["Service"]>(
@@ -44,7 +44,7 @@ const isMismatch = (error: OpenError): boolean =>
 
 /** Returns the function that connects to an address. Concurrent callers share one dial. */
 export const makeDial = Effect.fnUntraced(function* (
-  hello: Pick<Hello, "client" | "cluster" | "node" | "operator">,
+  hello: Introduction,
   book: AddressBook,
   nowMs: () => number,
   oldRelease: Deferred.Deferred<Unreachable>
@@ -163,7 +163,7 @@ const makeDisconnect = Effect.fnUntraced(function* (book: AddressBook, nowMs: ()
 
 /** Returns the function that opens one connection, feeds its reports to the NodeTable, and watches it. */
 const makeOpen = Effect.fnUntraced(function* (
-  hello: Pick<Hello, "client" | "cluster" | "node" | "operator">,
+  hello: Introduction,
   book: AddressBook,
   nowMs: () => number
 ) {
@@ -209,9 +209,7 @@ const makeOpen = Effect.fnUntraced(function* (
       if (info.node !== from || info.state !== "draining") return
       yield* disconnect
     })
-    connection = yield* openConnection(entry.address, hello, onReport, (from) =>
-      heard(table, from)
-    ).pipe(
+    connection = yield* openConnection(entry.address, hello, onReport, table.heard).pipe(
       // Placement cannot choose the node before its first report has arrived.
       Effect.tap(() => Effect.timeoutOption(Deferred.await(firstReport), firstReportTimeout)),
       Scope.provide(connectionScope),

@@ -51,9 +51,6 @@ import { optionsOf, type ServiceOptions } from "../service/Service.ts"
 import * as Shape from "../codec/Shape.ts"
 import { withoutActor } from "../request/Actor.ts"
 
-/** A handler that forwards requests fails with `WrappedRpcError` to pass on an `RpcError`. @category errors */
-export { WrappedRpcError }
-
 /**
  * How a request ended. For a `failure`, `error` is the typed error that `body` encodes. A refusal has a
  * `body` only if it carries the endpoint's `shape`.
@@ -355,4 +352,4 @@ const redirectOf = (cause: Cause.Cause<unknown>, node: string): NotReady | undef
 
 const noParams: ReadonlyArray<string> = []
 
-const refusalResponse = (refusal: RpcError): Response => ({ outcome: "refused", refusal })
+export const refusalResponse = (refusal: RpcError): Response => ({ outcome: "refused", refusal })

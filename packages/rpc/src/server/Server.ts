@@ -35,11 +35,7 @@ import * as Service from "../service/Service.ts"
 import type { ConnectionLimits } from "../wire/Handshake.ts"
 import type { LoadHead } from "../wire/Wire.ts"
 import { background, CurrentTimeshare, partyOfCaller, setTask, Task } from "../admission/task.ts"
-
-/** The types with which a connection submits a request and receives the reply. @category models */
-export type { Caller, OpenStream, Respond } from "./requestTable.ts"
-/** @category models */
-export type { Admit }
+import { isSuccessExit } from "../codec/values/Parts.ts"
 
 const deadlineCheckEveryMs = 25
 const loadSampleEveryMs = 250
@@ -212,7 +208,10 @@ const make = Effect.fnUntraced(function* (
     start: (id, body, receivedMs) => table.completeUpload(id, body, receivedMs),
     cancel: (id) => table.cancel(id),
     load: (service) => Effect.map(getVersion(), (version) => loadHeadOf(state, service, version)),
-    connectionLimits: connectionLimitsOf(state),
+    connectionLimits: {
+      requests: state.limits.connectionMax,
+      bytes: state.limits.connectionBytesMax
+    },
     services: () => serviceInfosOf(endpoints, state),
     mayCall,
     requestStats: () => requestStatsOf(state, telemetry),
@@ -246,15 +245,10 @@ const versionNow = (
   version: Effect.Effect<LogVersion>,
   fork: (version: Effect.Effect<LogVersion>) => Fiber.Fiber<LogVersion>
 ): LogVersion => {
-  if (Exit.isExit(version) && Exit.isSuccess(version)) return version.value as LogVersion
+  if (isSuccessExit(version)) return version.value
   const exit = fork(version).pollUnsafe()
   return exit?._tag === "Success" ? exit.value : unknownVersion
 }
-
-const connectionLimitsOf = ({ limits }: Admission.State): ConnectionLimits => ({
-  requests: limits.connectionMax,
-  bytes: limits.connectionBytesMax
-})
 
 const serviceInfosOf = (
   endpoints: ReadonlyMap<string, Endpoint.Endpoint>,

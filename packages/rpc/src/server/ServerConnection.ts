@@ -9,8 +9,9 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import type { PeerId } from "../transport/PeerId.ts"
 import * as Handshake from "../wire/Handshake.ts"
-import { type Principal, identify, type Identity } from "../request/Access.ts"
-import type { Caller, Server } from "./Server.ts"
+import { identify, type Identity, type Principal } from "../request/Access.ts"
+import type { Caller } from "./requestTable.ts"
+import type { Server } from "./Server.ts"
 import { type Proof, withClaim } from "../transport/Proof.ts"
 import * as Wire from "../wire/Wire.ts"
 import {
@@ -19,15 +20,14 @@ import {
   consume,
   cut,
   type FrameHandler,
-  placeLarge,
   proofOf
 } from "../transport/Transport.ts"
 import { TimeSlice } from "../admission/timeSlice.ts"
-import { failMalformed, replyTimeout, ServedRequests, type FollowUp } from "./servedRequests.ts"
+import { type FollowUp, replyTimeout, ServedRequests } from "./servedRequests.ts"
 import {
   CurrentDenyList,
-  denyListName,
   denialMessage,
+  denyListName,
   type LogVersion
 } from "../request/DenyList.ts"
 import type { NodeId, UpdateInfo } from "../wire/UpdateInfo.ts"
@@ -190,7 +190,7 @@ const readFrames = Effect.fnUntraced(function* (
   })
 
   // Lets the transport read a large `Chunk` frame straight into the request's body, which saves a copy.
-  placeLarge(connection, (firstPart, restBytes) =>
+  connection.placeLarge?.((firstPart, restBytes) =>
     requests.bufferForChunk(Wire.chunkRequestId(firstPart), restBytes)
   )
 
@@ -204,7 +204,7 @@ const readFrames = Effect.fnUntraced(function* (
       ? slice.afterItem()
       : Effect.timeoutOrElse(followUp, {
           duration: replyTimeout,
-          orElse: () => failMalformed("the caller does not read its replies")
+          orElse: () => Wire.failMalformed("the caller does not read its replies")
         })
   })
   const flushCancelled = Effect.sync(() => requests.flushCancelled())
@@ -224,7 +224,7 @@ const readFrames = Effect.fnUntraced(function* (
     const remainingMs = lastReceivedMs + idleMaxMs - nowMs()
     return remainingMs > 0
       ? Effect.sleep(remainingMs)
-      : failMalformed("the caller was silent for 60 s")
+      : Wire.failMalformed("the caller was silent for 60 s")
   }).pipe(Effect.forever)
   const read = Effect.andThen(
     Effect.suspend(() => handleAndFlush(earlyFrames) ?? Effect.void),

@@ -2,7 +2,7 @@
  * Checks the service name, the caller and the fingerprint (a hash of the service's schemas) of a request, and then
  * asks `Admission` (admission control) whether there is capacity.
  */
-import { type Callers, type Principal, judgeCaller } from "../request/Access.ts"
+import { type Callers, judgeCaller, type Principal } from "../request/Access.ts"
 import * as Claims from "../request/Claims.ts"
 import { schemaMismatch } from "../codec/Compatibility.ts"
 import * as JsonResult from "../wire/JsonResult.ts"
@@ -11,6 +11,7 @@ import type { Endpoint } from "./Endpoint.ts"
 import type { FailureSink } from "../request/FailureSink.ts"
 import * as Party from "../request/Party.ts"
 import * as Admission from "../admission/pure/Admission.ts"
+import type { Arrival, Decision } from "../admission/pure/AdmissionDecision.ts"
 import {
   BodyTooLarge,
   Draining,
@@ -65,17 +66,12 @@ interface AdmitOptions {
   readonly table: RequestTable
   readonly nowMs: () => number
   readonly processLoad: () => Pick<
-    Admission.Arrival,
+    Arrival,
     "eventLoopP99Ms" | "hasCaughtUp" | "heapRatio" | "isDelayedByLarge"
   >
 }
 
-export const makeAdmit = (
-  options: AdmitOptions
-): {
-  readonly admit: Admit
-  readonly mayCall: (service: string, caller: Principal) => boolean
-} => {
+export const makeAdmit = (options: AdmitOptions) => {
   const { onCallersDefect, callers, endpoints, node, nowMs, processLoad, state, table } = options
   let lastId = 0
   const refuse = (refusal: RpcError) => {
@@ -180,7 +176,7 @@ export const advertisedEndpoints = (endpoints: ReadonlyMap<string, Endpoint>) =>
   Array.from(endpoints.values()).filter(({ options }) => callersOf(options) !== "nodes")
 
 const toRpcError = (
-  decision: Exclude<Admission.Decision, { readonly _tag: "Accepted" }>,
+  decision: Exclude<Decision, { readonly _tag: "Accepted" }>,
   head: RequestHead,
   node: string,
   state: Admission.State

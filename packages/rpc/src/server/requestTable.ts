@@ -10,7 +10,7 @@ import { ClientAbort } from "effect/rpc/RpcSchema"
 import type * as Tracer from "effect/Tracer"
 import type { Mutable } from "effect/Types"
 import type { Principal } from "../request/Access.ts"
-import type { Response, Endpoint } from "./Endpoint.ts"
+import { type Endpoint, refusalResponse, type Response } from "./Endpoint.ts"
 import { type FailureSink, subjectOf } from "../request/FailureSink.ts"
 import {
   DeadlineExceeded,
@@ -332,8 +332,6 @@ const subjectOfEntry = ({ endpoint, head, party, request }: Entry) =>
   request ? subjectOf(request) : { service: endpoint.name, user: head.user, party }
 
 const noBytes = new Uint8Array()
-
-const refusalResponse = (refusal: RpcError): Response => ({ outcome: "refused", refusal })
 
 const isDefect = (response: Response) =>
   response.outcome === "refused" && response.refusal._tag === "ServiceFailed"

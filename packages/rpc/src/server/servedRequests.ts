@@ -7,7 +7,8 @@ import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import type { NodeId, UpdateInfo } from "../wire/UpdateInfo.ts"
 import type { Response } from "./Endpoint.ts"
-import type { Caller, OpenStream, Respond, Server } from "./Server.ts"
+import type { Caller, OpenStream, Respond } from "./requestTable.ts"
+import type { Server } from "./Server.ts"
 import type { Connection, ConnectionLost } from "../transport/Transport.ts"
 import { Duplex } from "../wire/Duplex.ts"
 import type { ServerContext } from "./ServerConnection.ts"
@@ -76,21 +77,19 @@ export class ServedRequests {
       case "End": {
         // If the stream is no longer open, the frame is dropped.
         const issue = this.#streams.get(message.id)?.handleFrame(message)
-        return issue === undefined ? undefined : failMalformed(issue)
+        return issue === undefined ? undefined : Wire.failMalformed(issue)
       }
       case "Log":
-        return this.#onRaftFrame(message.body)
       case "Node":
-        return this.#onReport(message.info)
       case "Alive":
-        return this.#onHeartbeat()
+        return this.#onNodeMessage(message)
       case "Probe":
         return Effect.flatMap(
           this.#server.load(this.#serviceNameIfAllowed(message.service)),
           (load) => this.#connection.send(Wire.encodeLoad(message.id, load))
         )
       default:
-        return failMalformed(`a client sent ${message._tag}`)
+        return Wire.failMalformed(`a client sent ${message._tag}`)
     }
   }
 
@@ -99,25 +98,14 @@ export class ServedRequests {
     return this.#server.mayCall(service, this.#caller) ? service : ""
   }
 
-  #onRaftFrame(messages: Uint8Array): FollowUp {
+  #onNodeMessage(message: Wire.Message & { readonly _tag: "Alive" | "Log" | "Node" }): FollowUp {
     const { identity } = this.#caller
-    if (identity._tag !== "Node") return failMalformed("a client sent Log")
-    const failure = this.#nodeCallbacks.onRaftFrame(identity.node as NodeId, messages)
-    return failure === undefined ? undefined : failMalformed(failure.issue)
-  }
-
-  #onHeartbeat(): FollowUp {
-    const { identity } = this.#caller
-    return identity._tag === "Node"
-      ? this.#nodeCallbacks.onHeartbeat(identity.node as NodeId)
-      : failMalformed("a client sent Alive")
-  }
-
-  #onReport(report: UpdateInfo): FollowUp {
-    const { identity } = this.#caller
-    return identity._tag === "Node"
-      ? this.#nodeCallbacks.onReport(identity.node as NodeId, report)
-      : failMalformed("a client sent Node")
+    if (identity._tag !== "Node") return Wire.failMalformed(`a client sent ${message._tag}`)
+    const from = identity.node as NodeId
+    if (message._tag === "Alive") return this.#nodeCallbacks.onHeartbeat(from)
+    if (message._tag === "Node") return this.#nodeCallbacks.onReport(from, message.info)
+    const failure = this.#nodeCallbacks.onRaftFrame(from, message.body)
+    return failure === undefined ? undefined : Wire.failMalformed(failure.issue)
   }
 
   cancelAll(): void {
@@ -138,11 +126,11 @@ export class ServedRequests {
 
   #onRequest(wireId: number, given: Wire.RequestHead, body: Uint8Array): FollowUp {
     const head = this.#connection.pass ? asDecoded(given) : given
-    if (this.#idByWireId.has(wireId)) return failMalformed("duplicate request id")
+    if (this.#idByWireId.has(wireId)) return Wire.failMalformed("duplicate request id")
     // A small body comes with the head. A larger one follows in chunks.
     const isInline = head.size <= Wire.inlineMaxBytes
     if (body.length !== (isInline ? head.size : 0))
-      return failMalformed("body size does not match the head")
+      return Wire.failMalformed("body size does not match the head")
     // `admit` needs both callbacks before it assigns the id.
     let id = noId
     const respond: Respond = (response, load) => {
@@ -182,7 +170,7 @@ export class ServedRequests {
     if (upload === undefined) return
     const body = upload.assembler.add(part)
     if (body === "Incomplete") return void this.#server.recordProgress(upload.id)
-    if (body === "WrongSize") return failMalformed("chunk has the wrong size")
+    if (body === "WrongSize") return Wire.failMalformed("chunk has the wrong size")
     this.#uploads.delete(wireId)
     this.#server.start(upload.id, body)
   }
@@ -264,8 +252,6 @@ export class ServedRequests {
     ).pipe(Effect.timeout(timeoutMaxMs))
   }
 }
-
-export const failMalformed = (issue: string) => Effect.fail(new Wire.MalformedFrame({ issue }))
 
 /** A client that does not read its replies for this long is disconnected. */
 export const replyTimeout = "30 seconds"

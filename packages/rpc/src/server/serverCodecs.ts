@@ -8,6 +8,7 @@ import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import type * as SchemaAST from "effect/SchemaAST"
 import * as Scope from "effect/Scope"
+import { memoize } from "effect/Function"
 import { type Decoder, type Encoder, unbatched } from "../wire/Duplex.ts"
 import { type BodyEncoding, codecsByMode, type DecodeError } from "../wire/bodies.ts"
 import { isSuccessExit } from "../codec/values/Parts.ts"
@@ -18,6 +19,7 @@ import * as Fingerprint from "../service/Fingerprint.ts"
 import * as JsonResult from "../wire/JsonResult.ts"
 import { plainJson } from "../codec/json/plainJson.ts"
 import * as Parts from "../codec/values/Parts.ts"
+import { mapChildren } from "../base/effectInternals.ts"
 import {
   bytesDecoderOf,
   refusesUnknownFields,
@@ -48,7 +50,7 @@ export interface BodyCodec {
 /** A handler's registration that has this as `onBody` sees each request before it is decoded. */
 export type OnBody = (request: Request, target: Target, body: Uint8Array) => void
 
-/** Wraps an `RpcError` to distinguish it from the handler's own typed errors. */
+/** Wraps an `RpcError` to distinguish it from the handler's own typed errors. A handler fails with it to pass one on. */
 export class WrappedRpcError {
   readonly error: RpcError
   constructor(error: RpcError) {
@@ -59,18 +61,8 @@ export class WrappedRpcError {
 /** Error messages are truncated to this length, because a schema or a handler may quote the whole payload. */
 export const reasonMaxLength = 2000
 
-type CodecFor = (target: Target) => BodyCodec
-
 /** Codecs depend only on their service, so the nodes of one process share them, as in a simulation. */
-const codecsByService = new WeakMap<Service.Any, CodecFor>()
-
-export const bodyCodecsOf = (service: Service.Any): CodecFor => {
-  const codecFor = codecsByService.get(service) ?? makeBodyCodecs(service)
-  codecsByService.set(service, codecFor)
-  return codecFor
-}
-
-const makeBodyCodecs = (service: Service.Any): CodecFor => {
+export const bodyCodecsOf = memoize((service: Service.Any): ((target: Target) => BodyCodec) => {
   if (hasMisplacedStream(service))
     throw new TypeError(
       `${service._tag} has a stream in an unsupported position. A service takes one stream or file: as its payload, or as a required field of a Schema.Struct without checks. To return a stream, set stream: true`
@@ -92,7 +84,7 @@ const makeBodyCodecs = (service: Service.Any): CodecFor => {
       ? (withJsonResult ??= { ...codec, success: JsonResult.encoderOf(service) })
       : codec
   }
-}
+})
 
 /**
  * Counts the decoded payload towards the server's budget until the request ends. Services with the option
@@ -163,7 +155,7 @@ const hasMisplacedStream = (service: Service.Any): boolean => {
   let found = false
   const visit = (part: SchemaAST.AST): SchemaAST.AST => {
     found ||= part._tag === "Declaration" && part.run === streamParser
-    return Parts.mapChildren(part, visit)
+    return mapChildren(part, visit)
   }
   for (const schema of new Set([payload, input, success, output, error]))
     if (schema !== undefined) visit(schema.ast)

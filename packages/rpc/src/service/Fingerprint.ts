@@ -8,25 +8,19 @@
  */
 import * as Hash from "effect/Hash"
 import * as Schema from "effect/Schema"
+import { memoize } from "effect/Function"
 import * as Parts from "../codec/values/Parts.ts"
 import type * as Service from "./Service.ts"
-
-const cache = new WeakMap<Service.Any, string>()
 
 /**
  * The fingerprint of a service: 24 hexadecimal digits.
  *
  * @category getters
  */
-export const of = (service: Service.Any): string => {
-  const cached = cache.get(service)
-  if (cached !== undefined) return cached
-  const { error, input: inputItem, output: outputItem, payload, success } = Parts.of(service)
-  const fingerprint =
-    hashToHex(payload, inputItem) + hashToHex(success, outputItem) + hashToHex(error)
-  cache.set(service, fingerprint)
-  return fingerprint
-}
+export const of = memoize((service: Service.Any): string => {
+  const { error, input, output, payload, success } = Parts.of(service)
+  return hashToHex(payload, input) + hashToHex(success, output) + hashToHex(error)
+})
 
 const hashToHex = (schema: Schema.Top, streamItem?: Schema.Top): string => {
   const text = textOf(schema) + (streamItem === undefined ? "" : textOf(streamItem))

@@ -2,7 +2,6 @@
 import * as Context from "effect/Context"
 import { memoize } from "effect/Function"
 import * as RpcMiddleware from "effect/rpc/RpcMiddleware"
-import * as Schema from "effect/Schema"
 import * as Options from "../base/Options.ts"
 import type { AccessKind, Callers, Concurrency, Repeat } from "../request/Access.ts"
 import * as JsonCodec from "../codec/json/JsonCodec.ts"
@@ -80,8 +79,8 @@ export const defaultBytesCodec = (service: Any): JsonCodec.AnyBytesCodec => {
   return { decode: decoderOf(input ?? payload), encode: encoderOf(output ?? success) }
 }
 
-const decoderOf = memoize((schema: Schema.Top) => JsonCodec.fromSchemas(schema, Schema.Void).decode)
-const encoderOf = memoize((schema: Schema.Top) => JsonCodec.fromSchemas(Schema.Void, schema).encode)
+const decoderOf = memoize(JsonCodec.makeDecoder)
+const encoderOf = memoize(JsonCodec.makeEncoder)
 
 /**
  * Who may call a service: `callers`, or else the default for `access`.

@@ -6,13 +6,13 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Equal from "effect/Equal"
 import * as Result from "effect/Result"
+import * as Bytes from "effect/Bytes"
 import { codecsByMode } from "../wire/bodies.ts"
 import { compiledJson } from "../codec/json/compiledJson.ts"
 import { jsonText } from "../codec/json/jsonText.ts"
 import { bodyCodecsOf, type OnBody } from "../server/serverCodecs.ts"
 import type { Request } from "../request/RequestContext.ts"
 import * as Service from "../service/Service.ts"
-import { areEqual } from "./checkedCodecs.ts"
 import type { Body } from "./messages.ts"
 
 const bodies = new WeakMap<Request, Body>()
@@ -52,7 +52,7 @@ export const makePayloadDecoder = (service: Service.Any) => {
   return Effect.fnUntraced(function* ({ bytes, mode, params, snapshot }: Body) {
     const decoding = codecFor({ service: service._tag, mode }).decode(bytes, params)
     const payload = yield* decoding.pipe(Effect.catch(({ error }) => Effect.die(error)))
-    if (snapshot === undefined || areEqual(snapshot, yield* snapshotOf(service, payload)))
+    if (snapshot === undefined || Bytes.Equivalence(snapshot, yield* snapshotOf(service, payload)))
       return payload
     throw new TypeError(
       `the thread of ${service._tag} decoded a different payload than its middleware has; do not modify the payload in middleware, and keep random values and the time out of its schema`

@@ -6,8 +6,10 @@ import * as Effect from "effect/Effect"
 import * as Equal from "effect/Equal"
 import type * as Schema from "effect/Schema"
 import type * as SchemaAST from "effect/SchemaAST"
+import * as Bytes from "effect/Bytes"
 import { type BodyCodecs, codecsByMode } from "../wire/bodies.ts"
 import * as Parts from "../codec/values/Parts.ts"
+import { mapChildren } from "../base/effectInternals.ts"
 import type * as Service from "../service/Service.ts"
 
 interface Codec {
@@ -24,10 +26,11 @@ export const checkedCodecsOf = (service: Service.Any): Omit<BodyCodecs, "input" 
     const requireUnchanged = Effect.fnUntraced(function* (bytes: Uint8Array) {
       const value = yield* codec.decode(bytes)
       const again = yield* codec.encode(value)
-      if (areEqual(bytes, again)) return
+      if (Bytes.Equivalence(bytes, again)) return
       // The first decoding may normalize a result, as the caller's would. `Equal` does not see private fields.
       const ofCaller = yield* codec.decode(again)
-      if (Equal.equals(value, ofCaller) && areEqual(again, yield* codec.encode(ofCaller))) return
+      if (Equal.equals(value, ofCaller) && Bytes.Equivalence(again, yield* codec.encode(ofCaller)))
+        return
       throw new TypeError(
         `the ${part} schema of ${service._tag} changes a value that passes through it twice, as it does for a thread; make its encode reverse its decode, or convert the value in the handler`
       )
@@ -45,15 +48,9 @@ export const checkedCodecsOf = (service: Service.Any): Omit<BodyCodecs, "input" 
 const mayTransform = (ast: SchemaAST.AST): boolean => {
   if (ast.encoding !== undefined || ast._tag === "Suspend") return true
   let isFound = false
-  Parts.mapChildren(ast, (child) => {
+  mapChildren(ast, (child) => {
     isFound ||= mayTransform(child)
     return child
   })
   return isFound
-}
-
-export const areEqual = (one: Uint8Array, other: Uint8Array) => {
-  if (one.length !== other.length) return false
-  for (let at = 0; at < one.length; at++) if (one[at] !== other[at]) return false
-  return true
 }

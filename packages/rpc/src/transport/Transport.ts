@@ -123,8 +123,7 @@ export type FrameHandler<E> = (
 
 /**
  * Both directions of one connection. Any number of fibers may send; one at a time receives.
- * `TransportLimits.ts` defines the limits and timeouts named below. Use an optional member through its
- * function in this module, which supplies the default.
+ * `TransportLimits.ts` defines the limits and timeouts named below.
  *
  * @category models
  */
@@ -235,14 +234,6 @@ export const offer = (
   body: Uint8Array,
   flush?: "now"
 ): boolean => connection.offer?.(head, headBytes, body, flush) === true
-
-/** `connection.limitNext`. Without it the normal limit applies. @category combinators */
-export const limitNext = (connection: Connection, bytes: number): void =>
-  connection.limitNext?.(bytes)
-
-/** `connection.placeLarge`. Without it all frames arrive whole. @category combinators */
-export const placeLarge = (connection: Connection, destinationFor: DestinationFor): void =>
-  connection.placeLarge?.(destinationFor)
 
 /** Aborts the connection if its transport can, and otherwise closes it gracefully. @category combinators */
 export const cut = (connection: Connection): Effect.Effect<void> =>

@@ -21,17 +21,16 @@ import {
   consume,
   cut,
   type DialFailed,
-  type FrameTooLarge,
   type FrameHandler,
+  type FrameTooLarge,
   offer,
-  placeLarge,
   Transport
 } from "../transport/Transport.ts"
 import { Duplex } from "./Duplex.ts"
 import * as Handshake from "./Handshake.ts"
 import { PendingRequests } from "./pendingRequests.ts"
 import * as Keepalive from "./keepalive.ts"
-import { nodeEntry, denialMessage } from "../request/DenyList.ts"
+import { denialMessage, nodeEntry } from "../request/DenyList.ts"
 import { byDefault, ProvidedDenyList } from "../request/providedDenyList.ts"
 import * as Wire from "./Wire.ts"
 
@@ -142,7 +141,7 @@ export type OpenError =
  */
 export const open = Effect.fnUntraced(function* (
   address: Address,
-  hello: Pick<Handshake.Hello, "client" | "cluster" | "node" | "operator">,
+  hello: Handshake.Introduction,
   onReport: OnReport,
   onHeartbeat: OnHeartbeat = () => undefined
 ): Effect.fn.Return<ClientConnection, OpenError, Transport | Scope.Scope> {
@@ -247,7 +246,7 @@ const startConnection = Effect.fnUntraced(function* (
     upload: (id, body) => fork(Effect.ignore(sendChunks(connection, pending, id, body)))
   })
   // Lets the transport read a chunk of a large reply directly into that reply's buffer.
-  placeLarge(connection, (firstPart, restBytes) =>
+  connection.placeLarge?.((firstPart, restBytes) =>
     pending.bufferForChunk(Wire.chunkRequestId(firstPart), restBytes)
   )
 
@@ -271,8 +270,7 @@ const startConnection = Effect.fnUntraced(function* (
     Effect.forkScoped
   )
 
-  const filtersServices = remoteHello.tellsPart === true
-  const client = make({ connection, closed, node, pending, push, filtersServices })
+  const client = make(connection, node, pending, push, closed, remoteHello)
   // No request has id 0, so interrupting it only resets the node's idle timeout.
   const sendKeepalive = () => push(Wire.encodeInterrupt(0))
   const heardAtMs = () => (sendsLog ? undefined : pending.unansweredSinceMs) ?? lastReceivedMs
@@ -284,21 +282,14 @@ const startConnection = Effect.fnUntraced(function* (
   return client
 })
 
-const make = ({
-  connection,
-  closed,
-  node,
-  pending,
-  push,
-  filtersServices
-}: {
-  readonly connection: Connection
-  readonly closed: Deferred.Deferred<void>
-  readonly node: NodeId
-  readonly pending: PendingRequests
-  readonly push: Push
-  readonly filtersServices: boolean
-}): ClientConnection => {
+const make = (
+  connection: Connection,
+  node: NodeId,
+  pending: PendingRequests,
+  push: Push,
+  closed: Deferred.Deferred<void>,
+  remoteHello: Handshake.Hello
+): ClientConnection => {
   const sendIfOpen = <A, E>(send: () => Effect.Effect<A, E>) =>
     Effect.suspend(() =>
       Deferred.isDoneUnsafe(closed)
@@ -307,7 +298,7 @@ const make = ({
     )
   return {
     node,
-    filtersServices,
+    filtersServices: remoteHello.tellsPart === true,
     awaitIdle: Effect.gen(function* () {
       while (pending.size > 0) yield* Effect.sleep("10 millis")
     }),
@@ -323,8 +314,7 @@ const make = ({
     },
     sendReport: (report) =>
       sendIfOpen(() => {
-        const ageMs = 0
-        const { body, head } = Wire.encodeNode(report, ageMs)
+        const { body, head } = Wire.encodeNode(report, /* ageMs */ 0)
         return connection.send(head, body)
       }),
     sendHeartbeat: sendIfOpen(() => connection.send(Wire.encodeAlive())),

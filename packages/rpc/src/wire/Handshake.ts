@@ -8,7 +8,7 @@
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import { NodeId } from "./UpdateInfo.ts"
-import { type Connection, limitNext } from "../transport/Transport.ts"
+import type { Connection } from "../transport/Transport.ts"
 import { VersionMismatch } from "../request/RpcError.ts"
 
 /** The protocol versions that this release supports. The ranges of two sides must overlap. */
@@ -150,10 +150,10 @@ export interface Negotiated {
   readonly earlyFrames: ReadonlyArray<Uint8Array>
 }
 
-type OwnHelloFields = Pick<
-  Hello,
-  "client" | "cluster" | "limits" | "node" | "operator" | "relay" | "seen" | "tellsPart"
->
+/** What a caller says about itself. */
+export type Introduction = Pick<Hello, "client" | "cluster" | "node" | "operator">
+
+type OwnHelloFields = Omit<Hello, "distri" | "protocol" | "release">
 
 const helloOf = (fields: OwnHelloFields): Hello => ({ distri: 1, protocol, release, ...fields })
 
@@ -210,7 +210,7 @@ const negotiate = Effect.fnUntraced(function* (
   ours: Hello,
   refuseOld: RefuseOld
 ) {
-  limitNext(connection, helloMaxBytes)
+  connection.limitNext?.(helloMaxBytes)
   const [first, ...earlyFrames] = yield* connection.receive
   const theirs = yield* decodeFirstFrame(connection.remote, first)
   if ("refused" in theirs) return yield* failWithRejection(connection, theirs)

@@ -23,8 +23,7 @@ import type { Claims } from "../request/Claims.ts"
 import { binaryCodec, getOrThrowMalformed } from "./binaryCodec.ts"
 import * as Bytes from "./headBytes.ts"
 import { WireError } from "./wireError.ts"
-
-export { binaryCodec }
+import type { RpcError } from "../request/RpcError.ts"
 
 /** Limits service names and idempotency keys. Errors quote them, and must fit in a head (64 KiB). */
 export const nameMaxLength = 256
@@ -34,7 +33,6 @@ export const nameMaxLength = 256
  */
 export const paramsMaxLength = 16_384
 
-const Name = Schema.String.check(Schema.isMaxLength(nameMaxLength))
 const NonNegative = Schema.Number.check(
   Schema.isBetween({ minimum: 0, maximum: Number.MAX_SAFE_INTEGER })
 )
@@ -51,17 +49,14 @@ const NonNegative = Schema.Number.check(
  *
  * `fingerprint` is a hash of the service's schemas. The modes `bytes` and `tolerant` need no hash, so in
  * these modes a streaming call sends its `StreamKind` (`codec/values/Parts.ts`) in this field.
- *
- * @category schemas
  */
-export const Target = Schema.Struct({
-  service: Name,
-  mode: Schema.Literals(["typed", "bytes", "compact", "tolerant"]),
-  params: Schema.optionalKey(Schema.Array(Schema.String)),
-  fingerprint: Schema.optionalKey(Name)
-})
-/** @category models */
-export type Target = typeof Target.Type & { encoded?: Uint8Array }
+export interface Target {
+  readonly service: string
+  readonly mode: (typeof modes)[number]
+  readonly params?: ReadonlyArray<string>
+  readonly fingerprint?: string
+  encoded?: Uint8Array
+}
 
 /**
  * - `size`: the length of the body.
@@ -70,20 +65,14 @@ export type Target = typeof Target.Type & { encoded?: Uint8Array }
  * - `traceparent`: the caller's span (`Tracing.ts`).
  * - `party`: whose share the request counts against (`Party.ts`). Without it, that of `user`.
  * - `isKeyGenerated`: Distri chose `idempotencyKey` (`GeneratedKey.ts`).
- *
- * @category schemas
  */
-export const RequestHead = Schema.Struct({
-  target: Target,
-  size: NonNegative,
-  remainingMs: NonNegative,
-  idempotencyKey: Schema.UndefinedOr(Name),
-  log: Name,
-  seen: NonNegative
-})
-/** @category models */
-export interface RequestHead extends Omit<typeof RequestHead.Type, "target">, Claims {
+export interface RequestHead extends Claims {
   readonly target: Target
+  readonly size: number
+  readonly remainingMs: number
+  readonly idempotencyKey: string | undefined
+  readonly log: string
+  readonly seen: number
   readonly traceparent?: string | undefined
   readonly party?: string | undefined
   readonly isKeyGenerated?: boolean | undefined
@@ -112,17 +101,13 @@ export type LoadHead = typeof LoadHead.Type
  * - `refused`: `refusal` is the error. After a fingerprint mismatch, the body describes the node's schemas
  *   (`codec/Shape.ts`).
  * - `open`: the handler of a streaming call is starting. A second reply ends the call.
- *
- * @category schemas
  */
-export const ReplyHead = Schema.Struct({
-  outcome: Schema.Literals(["success", "failure", "refused", "open"]),
-  size: NonNegative,
-  load: LoadHead,
-  refusal: Schema.optionalKey(WireError)
-})
-/** @category models */
-export type ReplyHead = typeof ReplyHead.Type & { readonly load: LoadHead }
+export interface ReplyHead {
+  readonly outcome: (typeof outcomes)[number]
+  readonly size: number
+  readonly load: LoadHead
+  readonly refusal?: RpcError
+}
 
 /** A mode is sent as its index here, in the low two bits of the flags, so the order must not change. */
 const modes = ["typed", "bytes", "compact", "tolerant"] as const

@@ -9,8 +9,6 @@ import * as Metric from "effect/Metric"
 import { boundaries } from "./durationBuckets.ts"
 import * as Histogram from "../base/pure/Histogram.ts"
 
-export { boundaries }
-
 /** Registers one series. Exporters take its unit from the attribute `unit`. */
 type Register<A> = (
   name: string,

@@ -4,13 +4,13 @@
  * The client first uses the compact encoding (`CompactCodec.ts`), which needs equal schemas on both ends. If
  * the node's schemas differ, the node rejects the request and returns their description, a `Shape`. From then
  * on, calls to that service on that connection use the self-describing tolerant encoding
- * (`TolerantCodec.ts`), or fail locally if the schemas are incompatible for all values. A connection of
- * protocol version 1 always uses a third encoding, `typed`, which is Effect's `SchemaBinary`.
+ * (`TolerantCodec.ts`), or fail locally if the schemas are incompatible for all values.
  */
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
+import { memoize } from "effect/Function"
 import type { ClientConnection, Reply } from "./ClientConnection.ts"
 import type { Decoder, Encoder } from "./Duplex.ts"
 import { type BodyEncoding, codecsByMode, type DecodeError } from "./bodies.ts"
@@ -79,12 +79,8 @@ export interface WithCodec {
   readonly [option]?: ServiceCodec
 }
 
-const cache = new WeakMap<Service.Any, ServiceCodec>()
-
 /** Returns the cached codec of a service. */
-export const of = (service: Service.Any): ServiceCodec => {
-  const cached = cache.get(service)
-  if (cached !== undefined) return cached
+export const of = memoize((service: Service.Any): ServiceCodec => {
   // An untyped caller may pass anything, such as the name of a service.
   if (!Schema.isSchema(service?.payloadSchema))
     throw new TypeError(
@@ -104,7 +100,7 @@ export const of = (service: Service.Any): ServiceCodec => {
   const encoders: Partial<Record<BodyEncoding, ReturnType<typeof makeEncoder>>> = {}
   const modeFor = (connection: ClientConnection) =>
     mismatched.has(connection) ? "tolerant" : "compact"
-  const codec: ServiceCodec = {
+  return {
     repeat,
     user,
     prefersLeader: kind === "mutation",
@@ -134,9 +130,7 @@ export const of = (service: Service.Any): ServiceCodec => {
       return true
     }
   }
-  cache.set(service, codec)
-  return codec
-}
+})
 
 /** A received shape is untrusted, so a larger one is not compared. Each value is still validated. */
 const shapeBytesMax = 128 * 1024
@@ -176,8 +170,8 @@ const toJson = (value: unknown): Schema.Json =>
 const toVersionMismatch = ({ _tag }: Service.Any, pathRoot: string, error: DecodeError) => {
   const { path, readerType } = error._tag === "ValueMismatch" ? error : mismatchOf(pathRoot, error)
   const writerType = error._tag === "ValueMismatch" ? error.writerType : "another value"
-  const hasHandlerStarted = true
-  return schemaMismatch(_tag, { path, caller: readerType, node: writerType }, hasHandlerStarted)
+
+  return schemaMismatch(_tag, { path, caller: readerType, node: writerType }, /* started */ true)
 }
 
 const makeEncoder = (service: Service.Any, mode: BodyEncoding) => {

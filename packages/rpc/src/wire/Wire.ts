@@ -27,14 +27,16 @@
 import { Equivalence as bytesEqual } from "effect/Bytes"
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
+import * as Effect from "effect/Effect"
+import { memoize } from "effect/Function"
 import { UpdateInfo } from "./UpdateInfo.ts"
 import { invariant } from "../base/invariant.ts"
 import { crc32 } from "../base/crc32.ts"
-import { binaryCodec, headCodec, LoadHead, type ReplyHead, type RequestHead } from "./Head.ts"
+import { headCodec, LoadHead, type ReplyHead, type RequestHead } from "./Head.ts"
 import * as HeadBytes from "./headBytes.ts"
 import type { Amount } from "./pure/Window.ts"
-import * as Effect from "effect/Effect"
 import type { FrameHandler } from "../transport/Transport.ts"
+import { binaryCodec } from "./binaryCodec.ts"
 
 export * from "./Head.ts"
 
@@ -87,6 +89,8 @@ export class MalformedFrame extends Schema.TaggedError<MalformedFrame>()("Malfor
   }
 }
 
+export const failMalformed = (issue: string) => Effect.fail(new MalformedFrame({ issue }))
+
 /** A frame's kind byte is its position in this list, counted from 1. So new kinds go at the end. */
 const kinds = [
   "Request",
@@ -115,24 +119,6 @@ const probeCodec = binaryCodec(Schema.Struct({ service: Schema.String }))
 const loadCodec = binaryCodec(LoadHead)
 const infoCodec = binaryCodec(UpdateInfo)
 
-const encodePrefixAndHead = (
-  kind: (typeof kinds)[number],
-  id: number,
-  head: Uint8Array
-): Uint8Array => {
-  invariant(head.length <= headMaxBytes, "WI4: a head has at most 64 KiB")
-  const out = new Uint8Array(prefixBytes + head.length)
-  out[0] = kinds.indexOf(kind) + 1
-  out[1] = id >>> 24
-  out[2] = id >>> 16
-  out[3] = id >>> 8
-  out[4] = id
-  out[5] = head.length >>> 8
-  out[6] = head.length
-  out.set(head, prefixBytes)
-  return out
-}
-
 /** The output of `writeRequest` and `writeReply`. Any `write` or `encode` function may overwrite it. */
 export const headBuffer = HeadBytes.buffer
 
@@ -148,6 +134,15 @@ const writePrefix = (kind: number, id: number, end: number): number => {
   headBuffer[5] = headLength >>> 8
   headBuffer[6] = headLength
   return end
+}
+
+const encodePrefixAndHead = (kind: (typeof kinds)[number], id: number, head: Uint8Array) => {
+  const bytes = headBuffer.slice(
+    0,
+    writePrefix(kinds.indexOf(kind) + 1, id, prefixBytes + head.length)
+  )
+  bytes.set(head, prefixBytes)
+  return bytes
 }
 
 /** Writes the prefix and head of a request to `headBuffer`, and returns their length. */
@@ -193,7 +188,7 @@ export const encodeLog = (): Uint8Array => logPrefix.slice()
 
 export const encodeAlive = (): Uint8Array => encodePrefixAndHead("Alive", 0, empty)
 
-const encodedInfos = new WeakMap<UpdateInfo, Uint8Array>()
+const encodeInfo = memoize((info: UpdateInfo) => infoCodec.encode(info).slice())
 
 /**
  * Encodes a node's report as the body, because it may be too large for a head. The request id field holds the
@@ -202,11 +197,10 @@ const encodedInfos = new WeakMap<UpdateInfo, Uint8Array>()
 export const encodeNode = (
   info: UpdateInfo,
   ageMs: number
-): { readonly head: Uint8Array; readonly body: Uint8Array } => {
-  const body = encodedInfos.get(info) ?? infoCodec.encode(info).slice()
-  encodedInfos.set(info, body)
-  return { head: encodePrefixAndHead("Node", Math.min(Math.round(ageMs), ageMaxMs), empty), body }
-}
+): { readonly head: Uint8Array; readonly body: Uint8Array } => ({
+  head: encodePrefixAndHead("Node", Math.min(Math.round(ageMs), ageMaxMs), empty),
+  body: encodeInfo(info)
+})
 
 const decodedInfos = new Map<number, { readonly body: Uint8Array; readonly info: UpdateInfo }>()
 const decodedInfosMax = 256
@@ -218,17 +212,11 @@ const decodeInfo = (body: Uint8Array): Result.Result<UpdateInfo, MalformedFrame>
   if (cached !== undefined && bytesEqual(cached.body, body)) {
     return Result.succeed(cached.info)
   }
-  return Result.map(
-    Result.mapError(
-      infoCodec.decode(body),
-      ({ message }) => new MalformedFrame({ issue: message })
-    ),
-    (decoded) => {
-      if (decodedInfos.size >= decodedInfosMax) decodedInfos.clear()
-      decodedInfos.set(hash, { body: new Uint8Array(body), info: decoded })
-      return decoded
-    }
-  )
+  const decoded = infoCodec.decode(body)
+  if (Result.isFailure(decoded)) return malformed(decoded.failure.message)
+  if (decodedInfos.size >= decodedInfosMax) decodedInfos.clear()
+  decodedInfos.set(hash, { body: new Uint8Array(body), info: decoded.success })
+  return Result.succeed(decoded.success)
 }
 
 /** Reads the request id from the prefix of a Chunk, which has no head. Otherwise returns 0, an unused id. */
@@ -241,10 +229,10 @@ export const chunkRequestId = (prefix: Uint8Array): number =>
 export const decode = (bytes: Uint8Array): Result.Result<Message, MalformedFrame> => {
   if (!ArrayBuffer.isView(bytes)) return Result.succeed(bytes)
   const kind = kinds[(bytes[0] ?? 0) - 1]
-  if (kind === undefined || bytes.length < prefixBytes) return failMalformed("unknown kind")
+  if (kind === undefined || bytes.length < prefixBytes) return malformed("unknown kind")
   const id = ((bytes[1]! << 24) | (bytes[2]! << 16) | (bytes[3]! << 8) | bytes[4]!) >>> 0
   const headEnd = prefixBytes + ((bytes[5]! << 8) | bytes[6]!)
-  if (headEnd > bytes.length) return failMalformed("head is truncated")
+  if (headEnd > bytes.length) return malformed("head is truncated")
   // Faster than `subarray`, which looks up the species constructor on every call.
   const body = new Uint8Array(bytes.buffer, bytes.byteOffset + headEnd, bytes.length - headEnd)
   if (kind === "Request" || kind === "Reply" || kind === "Items" || kind === "Credit") {
@@ -252,7 +240,7 @@ export const decode = (bytes: Uint8Array): Result.Result<Message, MalformedFrame
     try {
       return Result.succeed(decodeWithHeadBytes(kind, id, body))
     } catch (error) {
-      return failMalformed(HeadBytes.issueOf(error))
+      return malformed(HeadBytes.issueOf(error))
     }
   }
   const head = bytes.subarray(prefixBytes, headEnd)
@@ -294,7 +282,7 @@ const decodeWithHeadBytes = (
   }
 }
 
-const failMalformed = (issue: string) => Result.fail(new MalformedFrame({ issue }))
+const malformed = (issue: string) => Result.fail(new MalformedFrame({ issue }))
 
 const mapDecodedHead = <A>(
   decoded: Result.Result<A, { readonly message: string }>,
@@ -302,18 +290,17 @@ const mapDecodedHead = <A>(
 ): Result.Result<Message, MalformedFrame> =>
   Result.isSuccess(decoded)
     ? Result.succeed(f(decoded.success))
-    : failMalformed(decoded.failure.message)
+    : malformed(decoded.failure.message)
 
 /** A body up to this size is sent in the same frame as its head. */
 export const inlineMaxBytes = 64 * 1024
 /** A larger body is sent in chunks of this size. Only the last chunk may be smaller. */
 export const chunkBytes = 256 * 1024
 
-/** Splits `body` into chunks, starting at offset `from`. */
 export const chunks = (body: Uint8Array): ReadonlyArray<Uint8Array> => {
   const parts: Array<Uint8Array> = []
   for (let at = 0; at < body.length; at += chunkBytes) {
-    parts.push(body.subarray(at, Math.min(at + chunkBytes, body.length)))
+    parts.push(body.subarray(at, at + chunkBytes))
   }
   return parts
 }

@@ -51,8 +51,7 @@ export const writeText = (offset: number, text: string): number => {
       return offset + 2 + length
     }
   }
-  const bytes = encoder.encode(text)
-  return writeBytes(writeLength(offset, bytes.length), bytes)
+  return writePrefixed(offset, encoder.encode(text))
 }
 
 /** Thrown when a head is truncated or invalid. Pass the caught value to `issueOf`. */
@@ -108,9 +107,6 @@ export const peekLength = (): number => {
 
 const noBytes = new Uint8Array()
 
-/** The unread bytes, as a view. */
-export const remaining = (): Uint8Array => input.subarray(position, end)
-
 /** Reads length-prefixed bytes, as a view. */
 export const readPrefixed = (): Uint8Array => {
   const length = readLength()
@@ -118,11 +114,6 @@ export const readPrefixed = (): Uint8Array => {
   if (position + length > end) throwMalformed("head is truncated")
   position += length
   return input.subarray(position - length, position)
-}
-
-export const writeBytes = (offset: number, source: Uint8Array): number => {
-  buffer.set(source, offset)
-  return offset + source.length
 }
 
 export const writeLength = (offset: number, length: number): number => {

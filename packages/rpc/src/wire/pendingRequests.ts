@@ -11,7 +11,7 @@ import * as Exit from "effect/Exit"
 import * as Latch from "effect/Latch"
 import * as Result from "effect/Result"
 import type { UpdateInfo } from "./UpdateInfo.ts"
-import type { OpenStream, RequestLost, Reply, Request } from "./ClientConnection.ts"
+import type { OpenStream, Reply, Request, RequestLost } from "./ClientConnection.ts"
 import type { ConnectionLimits } from "./Handshake.ts"
 import { FairQueue, Shares } from "../base/pure/Shares.ts"
 import * as Wire from "./Wire.ts"
@@ -192,7 +192,7 @@ export class PendingRequests {
       case "Proceed": {
         const entry = this.#entries.get(message.id)
         if (entry === undefined) return
-        if (entry.receivedProceed) return failMalformed("duplicate Proceed frame")
+        if (entry.receivedProceed) return Wire.failMalformed("duplicate Proceed frame")
         entry.receivedProceed = true
         if (!entry.isEagerUpload) this.#options.upload(message.id, entry.request.body)
         return
@@ -200,7 +200,7 @@ export class PendingRequests {
       case "Items":
       case "Credit": {
         const issue = this.#entries.get(message.id)?.stream?.duplex.handleFrame(message)
-        return issue === undefined ? undefined : failMalformed(issue)
+        return issue === undefined ? undefined : Wire.failMalformed(issue)
       }
       case "Load": {
         const probe = this.#probes.get(message.id)
@@ -212,7 +212,7 @@ export class PendingRequests {
       case "Alive":
         return this.#options.onHeartbeat()
       default:
-        return failMalformed(`a node sent ${message._tag}`)
+        return Wire.failMalformed(`a node sent ${message._tag}`)
     }
   }
 
@@ -253,7 +253,7 @@ export class PendingRequests {
     // A streaming call gets two replies: the first opens the stream, and the second is final.
     const isOpening = request.onOpen !== undefined && entry.stream === undefined
     if (head.refusal === undefined) {
-      if (isOpening !== (head.outcome === "open")) return failMalformed("a reply out of order")
+      if (isOpening !== (head.outcome === "open")) return Wire.failMalformed("a reply out of order")
       if (isOpening) {
         entry.stream = this.#options.open(id)
         request.onOpen(entry.stream)
@@ -266,7 +266,7 @@ export class PendingRequests {
       return
     }
     if (head.size > (this.#options.replyMaxBytes ?? Infinity))
-      return failMalformed(`a reply of ${head.size} bytes`)
+      return Wire.failMalformed(`a reply of ${head.size} bytes`)
     entry.partialReply = { head, assembler: new Wire.BodyAssembler(head.size) }
     return body.length === 0 ? undefined : this.#onChunk(id, body)
   }
@@ -274,11 +274,11 @@ export class PendingRequests {
   #onChunk(id: number, part: Uint8Array): FollowUp {
     const entry = this.#entries.get(id)
     if (entry === undefined) return
-    if (entry.partialReply === undefined) return failMalformed("a chunk before its reply")
+    if (entry.partialReply === undefined) return Wire.failMalformed("a chunk before its reply")
     const { assembler, head } = entry.partialReply
     const body = assembler.add(part)
     if (body === "Incomplete") return
-    if (body === "WrongSize") return failMalformed("chunk has the wrong size")
+    if (body === "WrongSize") return Wire.failMalformed("chunk has the wrong size")
     this.#complete(id, entry, { head, body })
   }
 
@@ -346,8 +346,6 @@ export class PendingRequests {
     }
   }
 }
-
-const failMalformed = (issue: string) => Effect.fail(new Wire.MalformedFrame({ issue }))
 
 /**
  * A table that assigns an id to each item, and reuses its slots.

@@ -2,6 +2,7 @@ import { assert, it } from "@effect/vitest"
 import * as DateTime from "effect/DateTime"
 import * as Duration from "effect/Duration"
 import * as Options from "../../src/base/Options.ts"
+import { withDefaults } from "../../src/base/withDefaults.ts"
 
 interface Sample {
   readonly name?: string
@@ -68,7 +69,7 @@ it("[OP1] refuses any unknown name, also beside the option that it stands for", 
 
 it("[OP2] takes undefined for the default", () => {
   makeCheck()({ always: undefined, colour: undefined, limits: { queueMax: undefined } })
-  assert.deepStrictEqual(Options.withDefaults({ a: 1, b: 2 }, { a: undefined, b: 0 }), {
+  assert.deepStrictEqual(withDefaults({ a: 1, b: 2 }, { a: undefined, b: 0 }), {
     a: 1,
     b: 0
   })

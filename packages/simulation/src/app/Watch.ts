@@ -18,14 +18,8 @@ import { allOf, type Leaf, leavesIn, Links, seatsIn } from "./exposures/document
 import * as Exposure from "./exposures/Exposure.ts"
 import { callerOf, type Flow, usesOf } from "./exposures/Flow.ts"
 import type { Breach, Case } from "./exposures/Exposure.ts"
-import {
-  findAdmitted,
-  findComputed,
-  findShown,
-  findTrusted,
-  findWritten,
-  isWrite
-} from "./judge.ts"
+import { findAdmitted, findComputed, findShown, findTrusted, findWritten } from "./judge.ts"
+import { isWrite } from "./exposures/uses.ts"
 import { MixWatch } from "./MixWatch.ts"
 import { recordedBy, Rights } from "./exposures/Rights.ts"
 import { brief } from "./exposures/texts.ts"

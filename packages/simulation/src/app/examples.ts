@@ -1,9 +1,9 @@
 /** Puts the `examples` of a schema into a drawn value: those of a field, of a list or of a whole struct (SIM60). */
-import * as Parts from "@distri/rpc/codec/values/Parts"
 import { memoize } from "effect/Function"
 import * as Option from "effect/Option"
 import type * as Schema from "effect/Schema"
 import type * as SchemaAST from "effect/SchemaAST"
+import { mapChildren } from "@distri/rpc/base/effectInternals"
 import type { Random } from "../random/Random.ts"
 import * as Json from "./json.ts"
 import type { Path } from "./script/Script.ts"
@@ -27,7 +27,7 @@ const hasExamples = memoize((root: SchemaAST.AST): boolean => {
     // A recursive schema may make new nodes for ever.
     if (seen.has(ast) || seen.size > 1000) return ast
     seen.add(ast)
-    if (Json.formOf(ast) === ast) Parts.mapChildren(ast, visit)
+    if (Json.formOf(ast) === ast) mapChildren(ast, visit)
     else visit(Json.formOf(ast))
     return ast
   }

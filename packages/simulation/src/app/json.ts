@@ -1,6 +1,4 @@
 /** Converts between the values of a schema and the JSON of a script, and draws such JSON. */
-import { jsonText } from "@distri/rpc/codec/json/jsonText"
-import * as Parts from "@distri/rpc/codec/values/Parts"
 import * as Arbitrary from "effect/Arbitrary"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
@@ -10,6 +8,8 @@ import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import type * as SchemaAST from "effect/SchemaAST"
 import * as SchemaIssue from "effect/SchemaIssue"
+import { jsonText } from "@distri/rpc/codec/json/jsonText"
+import { mapChildren } from "@distri/rpc/base/effectInternals"
 
 /** None if `value` does not fit. */
 export const encode = (schema: Schema.Top, value: unknown): Option.Option<unknown> =>
@@ -38,7 +38,7 @@ export const countIssues = (schema: Schema.Top, json: unknown): number => {
 const stripChecks = (ast: SchemaAST.AST): SchemaAST.AST =>
   ast._tag === "String"
     ? Object.assign(Object.create(Object.getPrototypeOf(ast)), ast, { checks: undefined })
-    : Parts.mapChildren(ast, stripChecks)
+    : mapChildren(ast, stripChecks)
 
 const withAnyTexts = memoize((schema: Schema.Top): Schema.Top =>
   Schema.make(stripChecks(schema.ast))
@@ -49,7 +49,7 @@ export const literalsOf = memoize((schema: Schema.Top): ReadonlySet<unknown> => 
   const found = new Set<unknown>()
   const visit = (ast: SchemaAST.AST): SchemaAST.AST => {
     if (ast._tag === "Literal") found.add(ast.literal)
-    return Parts.mapChildren(ast, visit)
+    return mapChildren(ast, visit)
   }
   visit(schema.ast)
   return found

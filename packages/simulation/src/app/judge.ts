@@ -16,10 +16,8 @@ import {
 } from "./exposures/documents.ts"
 import { attribute, isAmong, type Secret } from "./exposures/shown.ts"
 import type { Use } from "./exposures/Trace.ts"
-import { byFilter, isWrite, type Read, readBy } from "./exposures/uses.ts"
+import { byFilter, type Read, readBy } from "./exposures/uses.ts"
 import type { Breach, Case } from "./exposures/Exposure.ts"
-
-export { isWrite }
 
 const mayRead = ({ after, before }: Case, located: Located) =>
   Effect.flatMap(before.allow("read", located), (may) =>

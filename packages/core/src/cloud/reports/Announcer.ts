@@ -180,7 +180,7 @@ const makeSender = Effect.fnUntraced(function* (
   }
 
   /** Returns whether the report was sent or, for a busy subscriber, deferred. */
-  const sendReport = (subscriber: Subscriber, { heardAtMs, info, status }: NodeView) => {
+  const sendReport = (subscriber: Subscriber, { info, status }: NodeView) => {
     const isOwn = info.node === ownNode
     if (subscriber.isUnauthenticated && !isOwn) return false
     // `ownReport` stays the same object until it changes or is due again, so a heartbeat can replace it.
@@ -196,7 +196,7 @@ const makeSender = Effect.fnUntraced(function* (
     }
     subscriber.sent.set(report.node, report)
     // The view's `heardAtMs` may be older than `lastHeardAtMs`: a heartbeat alone does not update the view.
-    const ageMs = Math.max(0, nowMs() - (lastHeardAtMs?.(info.node) ?? heardAtMs))
+    const ageMs = Math.max(0, nowMs() - lastHeardAtMs(info.node))
     send(subscriber, encodeNode(report, ageMs))
     return true
   }

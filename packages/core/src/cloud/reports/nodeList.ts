@@ -15,7 +15,7 @@ import * as Effect from "effect/Effect"
 import { memoize } from "effect/Function"
 import * as Schema from "effect/Schema"
 import * as SubscriptionRef from "effect/SubscriptionRef"
-import { ConnectionPool, keepOnly } from "@distri/rpc/nodes/ConnectionPool"
+import { ConnectionPool } from "@distri/rpc/nodes/ConnectionPool"
 import { callNode } from "@distri/features/node/NodeCall"
 import { Halt } from "@distri/rpc/base/Halt"
 import { LogMember, type LogStatus } from "@distri/log/protocol/LogMember"
@@ -23,7 +23,7 @@ import { fullMeshMax } from "@distri/log/membership/pure/PollTargets"
 import * as Service from "@distri/rpc/service/Service"
 import * as Sha256 from "@distri/rpc/base/sha256"
 import { coarseSleep } from "@distri/rpc/base/sharedTimer"
-import { heard, NodeTable, type NodeView } from "@distri/rpc/nodes/NodeTable"
+import { NodeTable, type NodeView } from "@distri/rpc/nodes/NodeTable"
 import { NodeId, UpdateInfo } from "@distri/rpc/wire/UpdateInfo"
 
 /** `coarseSleep` adds up to 500 ms, so polls are about a second apart. */
@@ -115,7 +115,7 @@ export const start = Effect.fnUntraced(function* (ownNode: NodeId) {
     // If the leader does not answer, keep all connections: they are needed to find the next leader.
     if (yield* Effect.isFailure(fetchNodeList(status.leader))) return
     // Keep the connections to all members, because a replica may copy entries from any of them.
-    yield* keepOnly(pool, mayBeMember(yield* member.status))
+    yield* pool.keepOnly(mayBeMember(yield* member.status))
   })
   yield* poll.pipe(Effect.forever({ disableYield: true }), guard, Effect.forkScoped)
 
@@ -163,7 +163,7 @@ const makeFetchNodeList = (
     for (const { node } of listedNodes) {
       if (nodesWithoutReport.includes(node)) continue
       // Being listed counts as a heartbeat. `heard` returns an effect only if the node was suspect or down.
-      const markUp = heard(table, node)
+      const markUp = table.heard(node)
       if (markUp !== undefined) yield* markUp
     }
   })

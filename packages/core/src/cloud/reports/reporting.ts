@@ -10,7 +10,7 @@ import { fullMeshMax } from "@distri/log/membership/pure/PollTargets"
 import type { ClientConnection } from "@distri/rpc/wire/ClientConnection"
 import { coarseSleep } from "@distri/rpc/base/sharedTimer"
 import type { NodeReport } from "./NodeReport.ts"
-import { heard, NodeTable } from "@distri/rpc/nodes/NodeTable"
+import { NodeTable } from "@distri/rpc/nodes/NodeTable"
 import type { UpdateInfo } from "@distri/rpc/wire/UpdateInfo"
 import { UpdateScheduler } from "./UpdateScheduler.ts"
 import type { Recipients } from "./nodeList.ts"
@@ -87,7 +87,7 @@ export const startReporting = Effect.fnUntraced(function* (
     const { info, sentTo } = report
     if (!(yield* source.isCurrent(info))) return false
     // This node is in its own table, so record the heartbeat there too.
-    const statusUpdate = heard(table, info.node)
+    const statusUpdate = table.heard(info.node)
     yield* statusUpdate ?? Effect.void
     const sends = yield* prepareSends((connection) =>
       sentTo.has(connection)

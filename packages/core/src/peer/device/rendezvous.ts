@@ -14,7 +14,7 @@ import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import * as Handshake from "@distri/rpc/wire/Handshake"
 import * as Address from "@distri/rpc/transport/Address"
-import { type Connection, DialFailed, limitNext, Transport } from "@distri/rpc/transport/Transport"
+import { type Connection, DialFailed, Transport } from "@distri/rpc/transport/Transport"
 import { textOf, utf8 } from "../bytes.ts"
 import type { Path, PeerOptions } from "../Operations.ts"
 import { IdentityMismatch, type PeerUnreachable } from "../PeerError.ts"
@@ -53,7 +53,7 @@ export const make = Effect.fnUntraced(function* ({
 
   const accept = Effect.fnUntraced(function* (connection: Connection) {
     if (connection.proof?._tag !== "Client") return
-    limitNext(connection, sessionFrameBytesMax)
+    connection.limitNext?.(sessionFrameBytesMax)
     const [session, afterSession] = yield* Effect.timeout(readTextFrame(connection), openTimeout)
     const attempt = pendingAttempts.get(session)
     if (attempt !== undefined)

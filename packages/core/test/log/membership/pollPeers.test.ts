@@ -3,9 +3,10 @@ import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as TestClock from "effect/testing/TestClock"
 import * as PollPeers from "@distri/log/membership/pollPeers"
-import { CallFailed, RaftTransport } from "@distri/log/protocol/RaftTransport"
+import { CallFailed } from "@distri/log/protocol/RaftTransport"
 import { ClusterId } from "@distri/log/protocol/ReplicatedLog"
 import { passing } from "../../passing.ts"
+import { raftTransportOf } from "../../../../harness/log/raftTransportOf.ts"
 
 const others = "bcdefghijkl"
 const led = { log: "log", leader: "k", members: ["j/1", "k/1", "l/1"] }
@@ -52,7 +53,7 @@ it.effect.each([
   Effect.gen(function* () {
     const disconnected: Array<string> = []
     const { poll } = yield* PollPeers.make(
-      RaftTransport.of({
+      raftTransportOf({
         addresses: Effect.succeed(["k", "l", "m"]),
         call: (node) => () => (node === "l" ? lost : Effect.never),
         send: () => Effect.void,
@@ -77,7 +78,7 @@ const surveyOf = Effect.fnUntraced(function* (id: string, known?: typeof led) {
   const asked = new Set<string>()
   let answer: Answer
   const { poll } = yield* PollPeers.make(
-    RaftTransport.of({
+    raftTransportOf({
       addresses: Effect.succeed(others.split("")),
       call: (node) => () => {
         asked.add(node)

@@ -10,7 +10,7 @@ import { lossCheckOf } from "@distri/rpc/codec/json/jsonLoss"
 import { jsonText } from "@distri/rpc/codec/json/jsonText"
 import { tolerant } from "@distri/rpc/codec/json/TolerantCodec"
 import { depthMax, digitsMax } from "@distri/rpc/codec/values/ValueLimits"
-import { binaryCodec } from "@distri/rpc/wire/Head"
+import { binaryCodec } from "@distri/rpc/wire/binaryCodec"
 import { success } from "../codecs.ts"
 
 const Nest: Schema.Codec<unknown> = Schema.Array(Schema.suspend(() => Nest))

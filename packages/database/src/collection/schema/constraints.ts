@@ -9,8 +9,8 @@ import { type Constraint, operatorNames, type Operators } from "@distri/store/co
 import { isDate } from "@distri/store/value/Compare"
 import { copy } from "@distri/store/value/Copy"
 import type { Fields, Value } from "@distri/store/value/Value"
-import { declarationName, representationOf } from "@distri/rpc/codec/Shape"
-import { builtInName } from "@distri/rpc/base/effectInternals"
+import { declarationName } from "@distri/rpc/codec/Shape"
+import { builtInName, representationOf } from "@distri/rpc/base/effectInternals"
 import { isDecodingDefault } from "./schemaDefaults.ts"
 
 /** Empty if there is nothing to check. Undefined if filters cannot express a rule, as for a custom check. */

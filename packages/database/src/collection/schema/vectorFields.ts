@@ -10,8 +10,6 @@ import { dimensionsKey } from "@distri/rpc/codec/json/vectorLists"
 import type { Definition, DocumentSchema } from "./Definition.ts"
 import { schemaAt } from "./schemaFields.ts"
 
-export { dimensionsKey }
-
 export const wrongDimensions = (expected: number, actual: number) =>
   `expected a vector of ${expected} dimensions, but it has ${actual}`
 

@@ -21,21 +21,20 @@
 import { invariant } from "../../base/invariant.ts"
 import type { Overloaded, RpcError } from "../../request/RpcError.ts"
 import {
-  usageOf,
-  updateUsage,
+  type AdmittedRequest,
+  type Bulkhead,
   canStart,
   checkInvariants,
-  type Bulkhead,
   findStalledTransfers,
+  isDue,
   type SharedSlots,
   type State,
-  isDue,
-  type AdmittedRequest
+  updateUsage,
+  usageOf
 } from "./AdmissionState.ts"
 import { type Arrival, decide, type Decision, laneOf, partyOf } from "./AdmissionDecision.ts"
 
 export * from "./AdmissionState.ts"
-export type { Arrival, Decision }
 
 /** What interrupted a handler: `tick`, `cancel`, `stop` or `drain`, respectively. */
 export type Interruption = "deadline" | "cancelled" | "stopped" | "draining"

@@ -192,16 +192,7 @@ export interface State {
 }
 
 export const make = (
-  services: Iterable<{
-    readonly service: string
-    readonly concurrency: number
-    readonly isSheddable: boolean
-    readonly isLongLived?: boolean
-    readonly isStream?: boolean
-    readonly bodyBytesMax?: number
-    readonly decodingBytesMax?: number | undefined
-    readonly slots?: SharedSlots | undefined
-  }>,
+  services: Iterable<Pick<Bulkhead, "concurrency" | "isSheddable" | "service"> & Partial<Bulkhead>>,
   limits: Limits
 ): State => ({
   mode: "starting",

@@ -4,9 +4,9 @@
  */
 import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
-import { isUntyped } from "../values/Parts.ts"
-import { isJson, nameOf } from "../values/ValueLimits.ts"
-import { fieldIdOf, isFixedWidth } from "../../base/effectInternals.ts"
+import { declaredLinkOf, isUntyped } from "../values/Parts.ts"
+import { isJson } from "../values/ValueLimits.ts"
+import { builtInName, fieldIdOf, isFixedWidth } from "../../base/effectInternals.ts"
 
 type AST = SchemaAST.AST
 
@@ -121,7 +121,7 @@ class Compiler {
   /** Follows a `Suspend`, and the serialization of a declaration for which the format has no form of its own. */
   #resolve(ast: AST): AST {
     if (ast._tag === "Suspend") return this.#resolve(ast.thunk())
-    const name = nameOf(ast)
+    const name = builtInName(ast)
     if (ast._tag !== "Declaration" || name in leaves || name in choiceKinds || isJson(ast))
       return ast
     if (!this.#serialized.has(ast)) this.#serialized.set(ast, serializedAs(ast))
@@ -147,7 +147,7 @@ class Compiler {
       case "Union":
         return this.#union(ast)
       case "Declaration":
-        return leaves[nameOf(ast)] ?? this.#choice(ast)
+        return leaves[builtInName(ast)] ?? this.#choice(ast)
       default:
         return leaves[ast._tag]!
     }
@@ -212,7 +212,7 @@ class Compiler {
   }
 
   #choice(ast: SchemaAST.Declaration): Layout {
-    const name = nameOf(ast)
+    const name = builtInName(ast)
     const kind = choiceKinds[name]
     if (kind === undefined) return json
     const choice: Choice = { _tag: "Choice", kind, members: [] }
@@ -233,15 +233,12 @@ const formOf = (member: AST) => {
 }
 
 const serializedAs = (ast: SchemaAST.Declaration): AST => {
-  type Serialize = (parameters: ReadonlyArray<Schema.Top>) => SchemaAST.Link | undefined
-  const { toCodec, toCodecJson } = (ast.annotations ?? {}) as Record<string, Serialize>
-  const parameters = ast.typeParameters.map((parameter) => Schema.make<Schema.Top>(parameter))
-  const link = toCodecJson?.(parameters) ?? toCodec?.(parameters)
+  const link = declaredLinkOf(ast)
   return link === undefined ? ast : SchemaAST.toEncoded(link.to)
 }
 
 const isIntCheck = (check: SchemaAST.Check<unknown>): boolean =>
-  nameOf(check) === "isInt" || (check._tag === "FilterGroup" && check.checks.some(isIntCheck))
+  builtInName(check) === "isInt" || (check._tag === "FilterGroup" && check.checks.some(isIntCheck))
 
 const literalTypes = ["string", "number", "boolean", "bigint", "symbol"]
 

@@ -11,6 +11,7 @@ import type { Layout } from "./layouts.ts"
 import type { StructLayoutFactory } from "./structLayout.ts"
 import * as UnionSelector from "../values/unionSelector.ts"
 import { builtInName } from "../../base/effectInternals.ts"
+import { filtersOf } from "../values/Parts.ts"
 
 export interface Options {
   /** Builds the layout of a struct. */
@@ -34,9 +35,6 @@ export const make = (ast: SchemaAST.AST, options: Options): Layout | undefined =
 const checksOfEncoded = (ast: SchemaAST.AST) =>
   "encodingChecks" in ast ? ast.encodingChecks : undefined
 
-const filtersOf = (check: SchemaAST.Check<unknown>): ReadonlyArray<SchemaAST.Filter<unknown>> =>
-  check._tag === "Filter" ? [check] : check.checks.flatMap(filtersOf)
-
 const makeWithoutOwnChecks = (ast: SchemaAST.AST, options: Options): Layout | undefined => {
   switch (ast._tag) {
     case "Number":
@@ -54,7 +52,7 @@ const makeWithoutOwnChecks = (ast: SchemaAST.AST, options: Options): Layout | un
     case "Literal":
       return Layouts.constant(ast.literal)
     case "Declaration":
-      if (!isUint8Array(ast)) return undefined
+      if (builtInName(ast) !== "Uint8Array") return undefined
       return ast.annotations?.["zeroCopy"] === true ? Layouts.binaryView : Layouts.binary
     case "Arrays":
       return makeArray(ast, options)
@@ -67,8 +65,6 @@ const makeWithoutOwnChecks = (ast: SchemaAST.AST, options: Options): Layout | un
       return undefined
   }
 }
-
-const isUint8Array = (ast: SchemaAST.Declaration): boolean => builtInName(ast) === "Uint8Array"
 
 const makeAll = (types: ReadonlyArray<SchemaAST.AST>, options: Options) => {
   const layouts: Array<Layout> = []
@@ -83,7 +79,8 @@ const makeAll = (types: ReadonlyArray<SchemaAST.AST>, options: Options) => {
 /** `elements` are the fixed leading elements, `rest[0]` repeats, and any others in `rest` follow it. */
 const makeArray = ({ elements, rest }: SchemaAST.Arrays, options: Options): Layout | undefined => {
   const layouts = makeAll(elements, options)
-  if (layouts === undefined || elements.some(isOptional) || rest.length > 1) return undefined
+  if (layouts === undefined || elements.some(SchemaAST.isOptional) || rest.length > 1)
+    return undefined
   if (rest.length === 0) return Layouts.tuple(layouts)
   const item = make(rest[0]!, options)
   return item && Layouts.array(layouts, item)
@@ -101,15 +98,13 @@ const makeStruct = ({ propertySignatures }: SchemaAST.Objects, options: Options)
     if (typeof name === "symbol" || name === "__proto__") return undefined
     properties.push({
       name: String(name),
-      isOptional: isOptional(type),
+      isOptional: SchemaAST.isOptional(type),
       canBeUndefined: acceptsUndefined(type),
       layout: layouts[i]!
     })
   }
   return options.structLayout(properties)
 }
-
-const isOptional = (ast: SchemaAST.AST): boolean => ast.context?.isOptional === true
 
 const acceptsUndefined = (ast: SchemaAST.AST): boolean =>
   ast._tag === "Undefined" ||

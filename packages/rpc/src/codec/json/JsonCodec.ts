@@ -47,13 +47,15 @@ export const fromSchemas = (payload: Schema.Top, success: Schema.Top): AnyBytesC
 export const isBytes = (schema: Schema.Top) => schema.ast === Schema.Uint8Array.ast
 export const isVoid = (schema: Schema.Top) => schema.ast === Schema.Void.ast
 
-const makeDecoder = (schema: Schema.Top): AnyBytesCodec["decode"] => {
+/** JSON must not have rounded integers, except in fields that the schema drops. */
+export const makeDecoder = (schema: Schema.Top): AnyBytesCodec["decode"] => {
   if (isBytes(schema)) return (data) => Effect.succeed(data)
   if (isVoid(schema)) return () => Effect.void
-  return makeJsonDecoder(schema)
+  const decode = jsonDecoder(schema, (message) => message)
+  return (data) => Effect.suspend(() => decode({ data }))
 }
 
-const makeEncoder = (schema: Schema.Top): AnyBytesCodec["encode"] => {
+export const makeEncoder = (schema: Schema.Top): AnyBytesCodec["encode"] => {
   if (isBytes(schema)) return (bytes) => Effect.succeed(bytes)
   if (isVoid(schema)) return () => Effect.succeed(new Uint8Array())
   const encode = plainJson(schema)
@@ -121,12 +123,6 @@ const rejectIfRounded = (text: string, json: unknown): Effect.Effect<unknown, st
 /** Parses JSON. Fails on a syntax error, past a limit, or on an integer that a JavaScript number would round. */
 export const jsonOf = (text: string): Effect.Effect<unknown, string> =>
   Effect.flatMap(parseAllowingRounding(text), (json) => rejectIfRounded(text, json))
-
-/** Decodes JSON with `schema`. Rejects rounded integers, except in fields that the schema drops. */
-const makeJsonDecoder = (schema: Schema.Top): AnyBytesCodec["decode"] => {
-  const decode = jsonDecoder(schema, (message) => message)
-  return (data) => Effect.suspend(() => decode({ data }))
-}
 
 /** @category models */
 export interface JsonInput {

@@ -23,8 +23,9 @@ import {
 import type { RefusalOf } from "./JsonCodec.ts"
 import { hasRecord } from "../values/keyOrder.ts"
 import { unshared } from "../values/unshared.ts"
-import { type ValueMismatch, mismatchOf } from "../values/ValueMismatch.ts"
-import { isUntyped, mapChildren } from "../values/Parts.ts"
+import { mismatchOf, type ValueMismatch } from "../values/ValueMismatch.ts"
+import { declaredLinkOf, isUntyped } from "../values/Parts.ts"
+import { mapChildren } from "../../base/effectInternals.ts"
 import { excessOfEncoded, profileOf } from "../values/ValueLimits.ts"
 
 /** Every value that the encoding can represent. The `SchemaBinary` of this schema is a wire format. */
@@ -95,10 +96,7 @@ const declarationToValueAst = (ast: SchemaAST.Declaration): SchemaAST.AST => {
   const name = declarationName(ast)
   // These two are members of `Value`.
   if (name === "Date" || name === "Uint8Array") return ast
-  type Serialize = (parameters: ReadonlyArray<Schema.Top>) => SchemaAST.Link | undefined
-  const { toCodec, toCodecJson } = (ast.annotations ?? {}) as Record<string, Serialize>
-  const parameters = ast.typeParameters.map(schemaOf)
-  const link = toCodecJson?.(parameters) ?? toCodec?.(parameters)
+  const link = declaredLinkOf(ast)
   if (link === undefined) return ast
   // Wrap the value in an object, so that a union can distinguish a URL from a string.
   const key = `@${name}`

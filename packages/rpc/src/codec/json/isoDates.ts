@@ -10,7 +10,8 @@ import * as SchemaAST from "effect/SchemaAST"
 import * as SchemaGetter from "effect/SchemaGetter"
 import * as SchemaIssue from "effect/SchemaIssue"
 import * as SchemaTransformation from "effect/SchemaTransformation"
-import { rewriteSchema, withEncoding } from "../values/rewriteSchema.ts"
+import { rewriteSchema } from "../values/rewriteSchema.ts"
+import { withEncoding } from "../../base/effectInternals.ts"
 
 export const expectedDate = "a date like 2030-12-31T23:59:00Z"
 

@@ -11,7 +11,8 @@ import * as Schema from "effect/Schema"
 import type * as SchemaAST from "effect/SchemaAST"
 import { isDate } from "@distri/store/value/Compare"
 import { compact } from "../binary/CompactCodec.ts"
-import { isSuccessExit, isUntyped, mapChildren } from "../values/Parts.ts"
+import { isSuccessExit, isUntyped } from "../values/Parts.ts"
+import { mapChildren } from "../../base/effectInternals.ts"
 import { excessOf } from "../values/ValueLimits.ts"
 
 /** Fails with the path of the data that would be lost, and suggests what to send instead. */

@@ -11,10 +11,10 @@ import { shownToCaller } from "../../request/RequestContext.ts"
 import { exactJson, strictAsCall } from "./exactJson.ts"
 import { withIsoDates } from "./isoDates.ts"
 import { lengthAtLeast } from "./jsonMarks.ts"
-import { mapChildren } from "../values/Parts.ts"
-import { rewriteSchema, withEncoding } from "../values/rewriteSchema.ts"
 import { Load } from "../../base/Load.ts"
 import { memoryBudgets } from "../../base/memoryBudgets.ts"
+import { mapChildren, withEncoding } from "../../base/effectInternals.ts"
+import { rewriteSchema } from "../values/rewriteSchema.ts"
 
 /** Returns a function from a value to its text. `prepare` gets the codec, to compile it. */
 export const plainJson = (

@@ -7,7 +7,8 @@ import * as SchemaGetter from "effect/SchemaGetter"
 import * as SchemaIssue from "effect/SchemaIssue"
 import * as SchemaTransformation from "effect/SchemaTransformation"
 import { quantize } from "@distri/store/vector/Vector"
-import { rewriteSchema, withEncoding } from "../values/rewriteSchema.ts"
+import { rewriteSchema } from "../values/rewriteSchema.ts"
+import { withEncoding } from "../../base/effectInternals.ts"
 
 type AST = SchemaAST.AST
 

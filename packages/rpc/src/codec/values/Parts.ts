@@ -1,6 +1,6 @@
 /**
  * Splits the schemas of a service into the parts that are encoded separately. The items of a stream are sent
- * in batches, separately from the payload and the result. The file also has two helpers for schema ASTs.
+ * in batches, separately from the payload and the result.  The file also has helpers for schema ASTs.
  */
 import { memoize } from "effect/Function"
 import type * as Rpc from "effect/rpc/Rpc"
@@ -124,7 +124,26 @@ const replyParts = (service: Rpc.AnyWithProps) => {
 export const isUntyped = ({ _tag }: { readonly _tag: unknown }): boolean =>
   _tag === "Unknown" || _tag === "Any" || _tag === "ObjectKeyword"
 
-export { mapChildren } from "../../base/effectInternals.ts"
+/** How the annotations of a declaration, such as `URL` or `Option`, say to serialize it. */
+export const declaredLinkOf = (ast: SchemaAST.Declaration): SchemaAST.Link | undefined => {
+  type Serialize = (parameters: ReadonlyArray<Schema.Top>) => SchemaAST.Link | undefined
+  const { toCodec, toCodecJson } = (ast.annotations ?? {}) as Record<string, Serialize>
+  const parameters = ast.typeParameters.map((parameter) => Schema.make<Schema.Top>(parameter))
+  return toCodecJson?.(parameters) ?? toCodec?.(parameters)
+}
+
+export const filtersOf = (check: SchemaAST.Check<unknown>): Array<SchemaAST.Filter<unknown>> =>
+  check._tag === "Filter" ? [check] : check.checks.flatMap(filtersOf)
+
+/** The members of a union, list or struct, or the parameters of a declaration. */
+export const directPartsOf = (ast: SchemaAST.AST): ReadonlyArray<SchemaAST.AST> => {
+  if (ast._tag === "Union") return ast.types
+  if (ast._tag === "Declaration") return ast.typeParameters
+  if (ast._tag === "Arrays") return [...ast.elements, ...ast.rest]
+  return ast._tag === "Objects"
+    ? [...ast.propertySignatures, ...ast.indexSignatures].map(({ type }) => type)
+    : []
+}
 
 /** Whether the effect is already a success, as a synchronous codec returns it, and so needs no fiber. */
 export const isSuccessExit = <A, E>(effect: Effect.Effect<A, E>): effect is Exit.Success<A> =>

@@ -8,11 +8,10 @@
  */
 import * as BigDecimal from "effect/BigDecimal"
 import * as Effect from "effect/Effect"
-import * as Exit from "effect/Exit"
 import { memoize } from "effect/Function"
 import * as SchemaAST from "effect/SchemaAST"
-import { isUntyped } from "./Parts.ts"
-import { builtInName as nameOf } from "../../base/effectInternals.ts"
+import { directPartsOf, isSuccessExit, isUntyped } from "./Parts.ts"
+import { builtInName } from "../../base/effectInternals.ts"
 
 /** Levels of objects and arrays. @category configuration */
 export const depthMax = 500
@@ -66,20 +65,19 @@ export const profileOf = memoize((ast: SchemaAST.AST): Profile => {
     canOverflow: parts.some(isOpenEnded),
     hasBigNumbers: parts.some(isBigNumber),
     parsesNumbers: parts.some(
-      (part) => isBigNumber(part) && (part.encoding !== undefined || nameOf(part) === "Rational")
+      (part) =>
+        isBigNumber(part) && (part.encoding !== undefined || builtInName(part) === "Rational")
     ),
     itemBytes: items.some(isOpaque) ? 2 * containerBytes : memberBytes
   }
 })
 
-export { nameOf }
-
-export const isJson = (ast: SchemaAST.AST) => /^(Mutable)?Json$/.test(nameOf(ast))
+export const isJson = (ast: SchemaAST.AST) => /^(Mutable)?Json$/.test(builtInName(ast))
 
 const isOpenEnded = (ast: SchemaAST.AST) => ast._tag === "Suspend" || isUntyped(ast) || isJson(ast)
 
 const isBigNumber = (ast: SchemaAST.AST) =>
-  ast._tag === "BigInt" || /^(BigDecimal|Duration|Rational)$/.test(nameOf(ast))
+  ast._tag === "BigInt" || /^(BigDecimal|Duration|Rational)$/.test(builtInName(ast))
 
 const isOpaque = (ast: SchemaAST.AST) =>
   ast._tag === "Declaration" && ast.typeParameters.length === 0 && !isJson(ast)
@@ -94,25 +92,10 @@ const partsOf = (roots: ReadonlyArray<SchemaAST.AST>, next: typeof childrenOf) =
   return Array.from(parts)
 }
 
-const childrenOf = (ast: SchemaAST.AST): ReadonlyArray<SchemaAST.AST> => {
-  const encodings = ast.encoding?.map(({ to }) => to) ?? []
-  switch (ast._tag) {
-    case "Arrays":
-      return [...ast.elements, ...ast.rest, ...encodings]
-    case "Objects":
-      return [...ast.propertySignatures, ...ast.indexSignatures]
-        .map(({ type }) => type)
-        .concat(encodings)
-    case "Union":
-      return [...ast.types, ...encodings]
-    case "Declaration":
-      return [...ast.typeParameters, ...encodings]
-    case "Suspend":
-      return [ast.thunk(), ...encodings]
-    default:
-      return encodings
-  }
-}
+const childrenOf = (ast: SchemaAST.AST): ReadonlyArray<SchemaAST.AST> => [
+  ...(ast._tag === "Suspend" ? [ast.thunk()] : directPartsOf(ast)),
+  ...(ast.encoding?.map(({ to }) => to) ?? [])
+]
 
 /**
  * The estimated heap of the value of a JSON text, which stands at `depth` levels. Builds nothing, and leaves
@@ -243,9 +226,7 @@ const refusingOverflow = <A, B, E>(
   return (input) => {
     try {
       const result = convert(input)
-      return Exit.isExit(result) && Exit.isSuccess(result)
-        ? result
-        : Effect.catchDefect(result, onDefect)
+      return isSuccessExit(result) ? result : Effect.catchDefect(result, onDefect)
     } catch (defect) {
       return onDefect(defect)
     }

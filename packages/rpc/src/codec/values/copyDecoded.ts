@@ -13,21 +13,12 @@ import * as SchemaAST from "effect/SchemaAST"
 import * as SchemaParser from "effect/SchemaParser"
 import { date, isDate, isPlain } from "@distri/store/value/Compare"
 import { builtInName } from "../../base/effectInternals.ts"
-import { isUntyped } from "./Parts.ts"
+import { directPartsOf, isUntyped } from "./Parts.ts"
 
 type AST = SchemaAST.AST
 type Copy = (value: unknown) => unknown
 
 const codecOf = (ast: AST) => Schema.make<Schema.Codec<unknown, unknown>>(ast)
-
-const childrenOf = (ast: AST): ReadonlyArray<AST> => {
-  if (ast._tag === "Union") return ast.types
-  if (ast._tag === "Declaration") return ast.typeParameters
-  if (ast._tag === "Arrays") return [...ast.elements, ...ast.rest]
-  return ast._tag === "Objects"
-    ? [...ast.propertySignatures, ...ast.indexSignatures].map(({ type }) => type)
-    : []
-}
 
 /** Effect's own mutable types that have no type parameters. */
 const mutableTypes = /^(Date|Json|MutableJson|RegExp|Uint8Array|URL|URLSearchParams)$/
@@ -36,9 +27,9 @@ const mutableTypes = /^(Date|Json|MutableJson|RegExp|Uint8Array|URL|URLSearchPar
 export const isPassedThrough = (target: AST): boolean => {
   const passes = (ast: AST): boolean => {
     if (isUntyped(ast) || ast._tag === "Suspend") return true
-    if (ast._tag === "Objects" && childrenOf(ast).length === 0) return true
+    if (ast._tag === "Objects" && directPartsOf(ast).length === 0) return true
     const isMutable = builtInName(ast) === "" || mutableTypes.test(builtInName(ast))
-    return (ast._tag === "Declaration" && isMutable) || childrenOf(ast).some(passes)
+    return (ast._tag === "Declaration" && isMutable) || directPartsOf(ast).some(passes)
   }
   return passes(SchemaAST.toEncoded(target))
 }
@@ -51,7 +42,7 @@ const typesIn = memoize((target: AST) => {
   const parts = new Set([SchemaAST.toEncoded(target)])
   for (const part of parts)
     if (parts.size < partsMax)
-      for (const child of part._tag === "Suspend" ? [part.thunk()] : childrenOf(part))
+      for (const child of part._tag === "Suspend" ? [part.thunk()] : directPartsOf(part))
         parts.add(child)
   return [...parts].filter(SchemaAST.isDeclaration).flatMap((ast) => {
     const isOwn = builtInName(ast) === ""

@@ -12,6 +12,7 @@ import * as SchemaGetter from "effect/SchemaGetter"
 import * as SchemaTransformation from "effect/SchemaTransformation"
 import { builtInName, mapChildren, withEncoding } from "../../base/effectInternals.ts"
 import { partsIn } from "./ValueLimits.ts"
+import { declaredLinkOf } from "./Parts.ts"
 
 type AST = SchemaAST.AST
 type Fields = Record<string, unknown>
@@ -53,13 +54,9 @@ const visit: (encoded: AST) => AST = memoize((ast: AST): AST => {
 })
 
 /** `SchemaBinary` writes the application's own types in the form that their annotations give. */
-const serializationOf = memoize((ast: SchemaAST.Declaration): SchemaAST.Link | null => {
-  if (builtInName(ast) !== "") return null
-  type Serialize = (parameters: ReadonlyArray<Schema.Top>) => SchemaAST.Link | undefined
-  const { toCodec, toCodecJson } = (ast.annotations ?? {}) as Record<string, Serialize>
-  const parameters = ast.typeParameters.map((parameter) => Schema.make<Schema.Top>(parameter))
-  return toCodecJson?.(parameters) ?? toCodec?.(parameters) ?? null
-})
+const serializationOf = memoize((ast: SchemaAST.Declaration): SchemaAST.Link | null =>
+  builtInName(ast) === "" ? (declaredLinkOf(ast) ?? null) : null
+)
 
 /** Gives `ast` the optionality and the field id of `original`. */
 const asFieldLike = (original: AST, ast: AST): AST =>

@@ -8,6 +8,7 @@
  */
 import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
+import { filtersOf } from "./Parts.ts"
 
 /** Returns what Effect would parse from `value`, or undefined if Effect has to decide. */
 export type Copier = (value: unknown) => unknown
@@ -74,9 +75,6 @@ const isPlainUnion = ({ checks, options, types }: SchemaAST.Union) =>
   options?.mode !== "oneOf" &&
   types.every(isPlain) &&
   types.filter((member) => !isPrimitive(member)).length <= 1
-
-const filtersOf = (check: SchemaAST.Check<unknown>): Array<SchemaAST.Filter<unknown>> =>
-  check._tag === "Filter" ? [check] : check.checks.flatMap(filtersOf)
 
 /** Has a function for each part of the schema. The only text from the schema is the quoted names of fields. */
 class Program {

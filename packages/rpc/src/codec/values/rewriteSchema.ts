@@ -20,5 +20,3 @@ export const rewriteSchema = (change: Transform): ((schema: Schema.Top) => Schem
   })
   return (schema) => Schema.make(visit(schema.ast))
 }
-
-export { withEncoding }

@@ -12,7 +12,8 @@ import * as SchemaAST from "effect/SchemaAST"
 import * as SchemaGetter from "effect/SchemaGetter"
 import * as SchemaTransformation from "effect/SchemaTransformation"
 import { copierOf, copyThrough, hasOwnType, isPassedThrough } from "./copyDecoded.ts"
-import { rewriteSchema, withEncoding } from "./rewriteSchema.ts"
+import { rewriteSchema } from "./rewriteSchema.ts"
+import { withEncoding } from "../../base/effectInternals.ts"
 
 type AST = SchemaAST.AST
 type Link = SchemaAST.Link

@@ -83,72 +83,37 @@ export interface State {
   prunedAtMs: number
 }
 
-/** The node, service and time of a request or load report. */
-interface Observation {
-  readonly node: NodeId
-  readonly service: string
-  readonly nowMs: number
-}
-
 /** @category constructors */
 export const make = (): State => ({ loads: new Map(), services: new Map(), prunedAtMs: 0 })
 
-/** The records that a request updates when it ends, looked up once at its start. */
-export interface RequestRecords {
+/** The statistics of one service at one node. A request looks them up once, at its start. */
+export interface Records {
+  readonly node: NodeId
   readonly nodeLoad: NodeLoad
   readonly stats: ServiceStats
   readonly latencies: Latency.Latencies
 }
 
-/** Counts a request to `node` as in flight, until `recordReply` or `recordEnd` is called. */
-export const recordStart = (
-  state: State,
-  { node, nowMs, service }: Observation
-): RequestRecords => {
-  const nodeLoad = ensureLoad(state, node)
-  nodeLoad.ownInFlight++
-  nodeLoad.usedAtMs = nowMs
+export const recordsOf = (state: State, node: NodeId, service: string): Records => {
   const { latencies, nodes } = ensureService(state, service)
-  const stats = ensureStats(nodes, node)
-  Outlier.recordStart(stats.outlier, nowMs)
-  return { nodeLoad, stats, latencies }
+  return { node, nodeLoad: ensureLoad(state, node), stats: ensureStats(nodes, node), latencies }
 }
 
-/** The fast path for `Answered` with a load report: does the work of `recordEnd` and `recordLoad`. */
-export const recordReply = (
-  { latencies, nodeLoad, stats }: RequestRecords,
-  node: NodeId,
-  { load, meanMs }: LoadReport,
-  nowMs: number,
-  elapsedMs: number
-): void => {
-  nodeLoad.ownInFlight--
-  nodeLoad.reportedRequests = load.inFlight + load.queued
-  nodeLoad.reportedAtMs = nowMs
-  Outlier.recordSuccess(stats.outlier)
-  Latency.recordSample(latencies, node, elapsedMs, nowMs)
-  if (meanMs === 0) return
-  stats.meanMs = meanMs
-  stats.meanAtMs = nowMs
+/** Counts a request as in flight, until `recordEnd` is called. */
+export const recordStart = ({ nodeLoad, stats }: Records, nowMs: number): void => {
+  nodeLoad.ownInFlight++
+  nodeLoad.usedAtMs = nowMs
+  Outlier.recordStart(stats.outlier, nowMs)
 }
 
 /** Records that a request ended after `elapsedMs`. */
 export const recordEnd = (
-  state: State,
-  {
-    node,
-    nowMs,
-    outcome,
-    service,
-    elapsedMs
-  }: Observation & {
-    readonly outcome: Outcome
-    readonly elapsedMs: number
-  }
+  { latencies, node, nodeLoad, stats }: Records,
+  outcome: Outcome,
+  elapsedMs: number,
+  nowMs: number
 ): void => {
-  ensureLoad(state, node).ownInFlight--
-  const { latencies, nodes } = ensureService(state, service)
-  const stats = ensureStats(nodes, node)
+  nodeLoad.ownInFlight--
   switch (outcome._tag) {
     case "Answered":
       Outlier.recordSuccess(stats.outlier)
@@ -164,16 +129,15 @@ export const recordEnd = (
   }
 }
 
-/** Records the load that `node` reported in a reply or a probe response. */
+/** Records the load that the node reported in a reply or a probe response. */
 export const recordLoad = (
-  state: State,
-  { load, meanMs, node, nowMs, service }: Observation & LoadReport
+  { nodeLoad, stats }: Records,
+  { load, meanMs }: LoadReport,
+  nowMs: number
 ): void => {
-  const nodeLoad = ensureLoad(state, node)
   nodeLoad.reportedRequests = load.inFlight + load.queued
   nodeLoad.reportedAtMs = nowMs
   if (meanMs === 0) return
-  const stats = ensureStats(ensureService(state, service).nodes, node)
   stats.meanMs = meanMs
   stats.meanAtMs = nowMs
 }

@@ -72,12 +72,6 @@ export type Event =
       readonly nowMs: number
     }
 
-/** Asks the caller to publish that these nodes have changed or were removed. @category models */
-export interface Command {
-  readonly _tag: "Publish"
-  readonly changed: ReadonlyArray<NodeId>
-}
-
 interface Entry extends NodeView {
   /** The seq of the report that brought `collections`; -1 before the first. */
   readonly collectionsSeq: number
@@ -113,13 +107,12 @@ export const dueAtMs = ({ nodes }: State, heartbeats: ReadonlyMap<NodeId, number
   return earliestAtMs
 }
 
-/** Applies one event. Returns the next state, and the changes to publish. */
-export const step = (state: State, event: Event): readonly [State, ReadonlyArray<Command>] => {
+/** Applies one event. Returns the next state, and whether a node has changed or was removed. */
+export const step = (state: State, event: Event): readonly [State, hasChanged: boolean] => {
   invariant(event.nowMs >= state.nowMs, "CL3: time never runs backwards")
   const next = apply(state, event)
   checkInvariants(state, next)
-  const changed = changedBetween(state, next)
-  return [next, changed.length === 0 ? [] : [{ _tag: "Publish", changed }]]
+  return [next, differs(state, next)]
 }
 
 const apply = (state: State, event: Event): State => {
@@ -204,21 +197,13 @@ const statusOf = (entry: Entry, nowMs: number): Status => {
   return silentMs >= suspectAfterMs || entry.disconnectedAtMs >= entry.heardAtMs ? "suspect" : "up"
 }
 
-const changedBetween = (before: State, after: State): ReadonlyArray<NodeId> => {
-  if (before.nodes === after.nodes) return []
-  const changed: Array<NodeId> = []
-  for (const [node, entry] of after.nodes) {
+const differs = (before: State, after: State): boolean => {
+  if (before.nodes === after.nodes) return false
+  for (const [node, { collections, info, status }] of after.nodes) {
     const old = before.nodes.get(node)
-    if (
-      old?.status !== entry.status ||
-      old.info !== entry.info ||
-      old.collections !== entry.collections
-    ) {
-      changed.push(node)
-    }
+    if (old?.status !== status || old.info !== info || old.collections !== collections) return true
   }
-  for (const node of before.nodes.keys()) if (!after.nodes.has(node)) changed.push(node)
-  return changed
+  return before.nodes.size !== after.nodes.size
 }
 
 const checkInvariants = (before: State, after: State): void => {

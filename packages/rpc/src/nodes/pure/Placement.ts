@@ -21,9 +21,6 @@ import * as NodeStats from "./NodeStats.ts"
 import type { NodeView } from "./NodeTable.ts"
 import * as Outlier from "./Outlier.ts"
 
-export { recordReply, recordEnd, make, recordLoad, recordStart } from "./NodeStats.ts"
-export type { RequestRecords, LoadReport, Outcome, State } from "./NodeStats.ts"
-
 /** For a service faster than this, a probe costs more time than it saves. */
 const probeThresholdMs = 5
 const probeWaitMaxMs = 20
