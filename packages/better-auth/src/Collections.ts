@@ -5,7 +5,7 @@ import type { Simplify, UnionToIntersection } from "effect/Types"
 import type { Collection } from "@distri/database/collection/schema/Definition"
 import type { WithRules } from "@distri/database/collection/Collection"
 
-/** By the name of the model. A document has `_id` for `id`, and a field of the type `json` as text. @category models */
+/** By the name of the model. A document has `_id` for `id`, and a field of the type `json` as text. */
 export type Collections<O extends BetterAuthOptions> = {
   readonly [Name in (keyof Core | keyof OfPlugins<O>) & string]: Made<
     `auth-${Name}`,

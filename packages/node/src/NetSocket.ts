@@ -48,8 +48,6 @@ const copyToSlab = (bytes: number): Uint8Array => {
  * and keeps it until it is nearly full.
  *
  * Works for outgoing connections only: Node.js servers have no `onread` option.
- *
- * @category models
  */
 export class ReadBuffer {
   private dedicatedBuffer: Buffer | undefined
@@ -132,8 +130,6 @@ const makeReader = (socket: net.Socket) => {
  * Takes ownership of a connected socket, which must be paused or not yet reading. Pass `readBuffer` if the
  * socket was opened with its `onread`. Without `proof`, the other end is trusted as a process on this
  * machine. The socket delivers data only after both `start` and `resume`.
- *
- * @category constructors
  */
 export const fromNet = (
   socket: net.Socket,

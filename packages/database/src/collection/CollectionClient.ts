@@ -44,14 +44,12 @@ export type { Changes } from "./TypedUpdate.ts"
 /**
  * A document to add. As in the schema's constructor, fields with a default may be omitted. If `_id` is
  * omitted, the document gets a new ULID.
- *
- * @category models
  */
 export type NewDocument<S extends DocumentSchema> = WithoutId<S["~type.make.in"]> & {
   readonly _id?: S["Type"]["_id"]
 }
 
-/** A document for `replace`: like `NewDocument`, but `_id` is required. @category models */
+/** A document for `replace`: like `NewDocument`, but `_id` is required. */
 export type DocumentInput<S extends DocumentSchema> = S["~type.make.in"] & {
   readonly _id: S["Type"]["_id"]
 }
@@ -61,8 +59,6 @@ export type DocumentInput<S extends DocumentSchema> = S["~type.make.in"] & {
  *
  * - `filter`: default all.
  * - `sort`: paths, each `1` (ascending) or `-1`; `_id` breaks ties. Default by `_id`.
- *
- * @category models
  */
 export interface QueryOf<Encoded> {
   readonly filter?: FilterOf<Encoded>
@@ -75,27 +71,22 @@ export interface QueryOf<Encoded> {
  * - `skip`: leaves it out, and logs a warning that names it.
  * - a function: leaves it out, and runs the function's effect instead of the warning.
  * - `fail`: fails with `DocumentDecodeError`.
- *
- * @category models
  */
 export type OnUndecodable =
   | "skip"
   | "fail"
   | ((error: DocumentDecodeError) => Effect.Effect<unknown>)
 
-/** @category models */
 export interface DecodedPage<D> extends Page<D> {
   /** The documents of this page that do not fit the schema; absent if all fit. They count towards `limit`. */
   readonly undecodable?: ReadonlyArray<DocumentDecodeError>
 }
 
-/** @category models */
 export interface DecodeOptions {
   /** Default: the `onUndecodable` that was passed to `Collection.over`, else `fail`. */
   readonly onUndecodable?: OnUndecodable | undefined
 }
 
-/** @category models */
 export interface WatchOptions<Encoded> extends DecodeOptions, FollowOptions {
   /** Default: all documents. */
   readonly filter?: FilterOf<Encoded>
@@ -232,7 +223,6 @@ export interface CollectionClient<S extends DocumentSchema, E = never>
   ) => Stream.Stream<ChangeEvent<S["Type"]>, WatchError | DocumentDecodeError | E>
 }
 
-/** @category models */
 export interface IfRevision {
   /**
    * Fails with `RevisionMismatch` unless the document still has this revision, the log index of its last
@@ -241,10 +231,8 @@ export interface IfRevision {
   readonly ifRev?: LogIndex | undefined
 }
 
-/** @category models */
 export interface UpdateOptions extends IfRevision, Upsert {}
 
-/** @category models */
 export interface DeleteAllOptions {
   /** Deletes at most this many matches (up to 10,000). If the result counts that many, more may remain. */
   readonly limit?: number | undefined
@@ -256,8 +244,6 @@ export interface DeleteAllOptions {
  *
  * `E` is the additional error type of the underlying `Documents`. `When` is the type of `returning`. `Guard`
  * adds the option `if`, a filter that the stored document must match.
- *
- * @category models
  */
 export interface CollectionWrites<S extends DocumentSchema, E> {
   /** Changes some fields. Without `upsert`, fails with `DocumentNotFound` if there is no such document. */
@@ -351,8 +337,6 @@ export interface CollectionWrites<S extends DocumentSchema, E> {
  * ```
  *
  * Building an operation fails with `InvalidDocument` if its values do not fit the schema.
- *
- * @category models
  */
 export interface Operations<S extends DocumentSchema> {
   readonly add: (
@@ -397,12 +381,11 @@ export interface Operations<S extends DocumentSchema> {
   ) => Effect.Effect<typeof DeleteDocuments.Type>
 }
 
-/** @category models */
 export interface Added<S extends DocumentSchema> extends Written {
   readonly id: S["Type"]["_id"]
 }
 
-/** The progress of `migrate`, counted in documents. @category models */
+/** The progress of `migrate`, counted in documents. */
 export interface MigrationProgress {
   /** In the collection when the migration began. */
   readonly total: number

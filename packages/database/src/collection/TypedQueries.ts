@@ -20,7 +20,7 @@ import type {
 } from "../protocol/Documents.ts"
 import type { FieldPath, FieldValue, PathTo } from "./schema/TypedPath.ts"
 
-/** An implementation adds the errors `E`, such as a client's `CallError`. @category models */
+/** An implementation adds the errors `E`, such as a client's `CallError`. */
 export interface TypedQueries<S extends DocumentSchema, E = never> {
   /**
    * Groups the matching documents and computes fields for each group, all at one version.
@@ -55,7 +55,6 @@ export interface TypedQueries<S extends DocumentSchema, E = never> {
   ) => Stream.Stream<Omit<DecodedPage<S["Type"]>, "next">, LiveError | DocumentDecodeError | E>
 }
 
-/** @category models */
 export interface AggregationOf<Encoded, By, Computed> {
   /** Default: all documents. */
   readonly filter?: FilterOf<Encoded>
@@ -76,10 +75,9 @@ export interface AggregationOf<Encoded, By, Computed> {
   readonly limit?: number
 }
 
-/** @category models */
 export type GroupByOf<Encoded> = FieldPath<Encoded> | ReadonlyArray<FieldPath<Encoded>>
 
-/** All but `$count` ignore documents in which the field is null or missing. @category models */
+/** All but `$count` ignore documents in which the field is null or missing. */
 export type AccumulatorOf<Encoded> =
   | { readonly $count: Readonly<Record<string, never>> }
   | { readonly $sum: PathTo<Encoded, number | null> }
@@ -87,7 +85,6 @@ export type AccumulatorOf<Encoded> =
   | { readonly $min: FieldPath<Encoded> }
   | { readonly $max: FieldPath<Encoded> }
 
-/** @category models */
 export type GroupOf<Encoded, By, Computed> = {
   readonly [Name in keyof Computed | "_id"]: Name extends keyof Computed
     ? ResultOf<Encoded, Computed[Name]>
@@ -117,7 +114,6 @@ type WithRequiredPath<Path extends string> = Path extends `${infer Name}.${infer
   ? Readonly<Record<Name, WithRequiredPath<Rest>>>
   : Readonly<Record<Path, {}>>
 
-/** @category models */
 export type DistinctValue<Encoded, Path extends string> = ElementOrSelf<ValueAt<Encoded, Path>>
 
 type ElementOrSelf<V> = V extends ReadonlyArray<infer Item> ? Item : V

@@ -81,7 +81,7 @@ interface ArrayOperands<Element> {
 
 type SortOf<Encoded> = ReadonlyArray<readonly [path: PathOf<Encoded>, direction: 1 | -1]>
 
-/** The precondition of a conditional write. @category models */
+/** The precondition of a conditional write. */
 export interface Guard<Encoded> {
   /**
    * The write fails with `ConditionFailed` unless the document matches this filter when the write is applied.
@@ -90,13 +90,12 @@ export interface Guard<Encoded> {
   readonly if?: FilterOf<Encoded> | undefined
 }
 
-/** @category models */
 export interface Upsert {
   /** Adds a document if none is found. */
   readonly upsert?: boolean | undefined
 }
 
-/** Selects and orders the matches of a write by filter. @category models */
+/** Selects and orders the matches of a write by filter. */
 export interface SelectOptions<Encoded> {
   /** Default: by `_id`. */
   readonly sort?: ReadonlyArray<readonly [path: SortPathOf<Encoded>, direction: 1 | -1]> | undefined
@@ -104,7 +103,6 @@ export interface SelectOptions<Encoded> {
   readonly due?: PathTo<Encoded, Date | null> | undefined
 }
 
-/** @category models */
 export interface UpdateAllOptions<Encoded> extends SelectOptions<Encoded>, Upsert {
   /**
    * Stops after this many documents (at most 10,000) or 4 MiB, with `next` in the result. Without `limit`, an
@@ -115,10 +113,9 @@ export interface UpdateAllOptions<Encoded> extends SelectOptions<Encoded>, Upser
   readonly cursor?: string | undefined
 }
 
-/** A document as it was before the write, or as it is after. @category models */
+/** A document as it was before the write, or as it is after. */
 export type ReturnDocument = "before" | "after"
 
-/** @category models */
 export interface Returning<When = ReturnDocument> {
   /** Puts the documents into the result. If they exceed 768 KiB, the write is refused with `LimitReached`. */
   readonly returning?: When
@@ -134,8 +131,6 @@ export interface Returned<D> extends Omit<Written, "found"> {
 /**
  * The return type of a write, where `When` is the type of its option `returning`. A write that fails with
  * `DocumentDecodeError` has still taken effect.
- *
- * @category models
  */
 export type Write<D, When, E> = [When] extends [undefined]
   ? Effect.Effect<Written, WriteError | E>

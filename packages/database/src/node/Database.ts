@@ -74,7 +74,6 @@ import type { RunTransaction } from "../collection/Transaction.ts"
 import type { WatchPoll, WatchReply } from "../protocol/WatchPoll.ts"
 import { publicDatabase } from "./gatedDatabase.ts"
 
-/** @category models */
 export interface CollectionInfo {
   readonly name: string
   readonly documents: number
@@ -83,7 +82,6 @@ export interface CollectionInfo {
   readonly version: LogIndex
 }
 
-/** @category configuration */
 export interface Options {
   /**
    * This node's address. Cursors and watch replies include it, so that a client can return to this node.

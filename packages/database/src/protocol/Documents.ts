@@ -132,14 +132,13 @@ export type ChangeEvent<D = Fields> =
       readonly token: ResumeToken
     }
 
-/** The indexes, expiry and limits of a collection; see `Collection.Options`. @category models */
+/** The indexes, expiry and limits of a collection; see `Collection.Options`. */
 export const Description = Schema.Struct({
   indexes: Schema.Array(IndexSchema),
   expires: Schema.optionalKey(Schema.String),
   documentsMax: Schema.optionalKey(Schema.Natural),
   bytesMax: Schema.optionalKey(Schema.Natural)
 })
-/** @category models */
 export type Description = typeof Description.Type
 
 /** A change of a collection's definition that runs in the background (`IndexBuilds.ts`). @category models */

@@ -3,7 +3,7 @@ import * as Schema from "effect/Schema"
 import * as Service from "@distri/rpc/service/Service"
 import { BuildStatus } from "./Documents.ts"
 
-/** The slow queries of one shape, on one node. Holds paths and operators, but no values. @category schemas */
+/** The slow queries of one shape, on one node. Holds paths and operators, but no values. */
 export const SlowQuery = Schema.Struct({
   collection: Schema.String,
   /** Such as `find { age: { $gt: ? } } sort { name: 1 }`. */
@@ -21,22 +21,16 @@ export const SlowQuery = Schema.Struct({
   /** When it was last slow, by the node's clock, in ms since 1970. */
   lastMs: Schema.Number
 })
-/** @category models */
 export type SlowQuery = typeof SlowQuery.Type
 
-/** Like `BuildStatus`, with the failure as text, so that a new refusal is no new schema. @category schemas */
+/** Like `BuildStatus`, with the failure as text, so that a new refusal is no new schema. */
 export const BuildSummary = Schema.Struct({
   ...BuildStatus.fields,
   failure: Schema.optionalKey(Schema.String)
 })
-/** @category models */
 export type BuildSummary = typeof BuildSummary.Type
 
-/**
- * A caller that may not read the database gets empty lists.
- *
- * @category services
- */
+/** A caller that may not read the database gets empty lists. */
 export class IndexStats extends Service.make("distri/IndexStats", {
   success: Schema.Struct({
     slowQueries: Schema.Array(SlowQuery),

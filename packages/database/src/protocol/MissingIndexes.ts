@@ -5,26 +5,20 @@ import { equals } from "@distri/store/value/Compare"
 import * as Service from "@distri/rpc/service/Service"
 import type { Description } from "./Documents.ts"
 
-/** The part of a collection's definition that a program relies on. @category schemas */
+/** The part of a collection's definition that a program relies on. */
 export const Declared = Schema.Struct({
   collection: Schema.String,
   indexes: Schema.Array(IndexSchema),
   expires: Schema.optionalKey(Schema.String)
 })
-/** @category models */
 export type Declared = typeof Declared.Type
 
-/**
- * The header in which a request of the database says what it relies on (DB88). Release 0.6.0 ignores it.
- *
- * @category protocols
- */
+/** The header in which a request of the database says what it relies on (DB88). Release 0.6.0 ignores it. */
 export const reliedHeader = "distri-relied"
 
-/** The value of `reliedHeader`, as JSON. `mayAdd`: the request adds or updates documents. @category schemas */
+/** The value of `reliedHeader`, as JSON. `mayAdd`: the request adds or updates documents. */
 export const Relied = Schema.Array(Schema.Struct({ ...Declared.fields, mayAdd: Schema.Boolean }))
 
-/** @category schemas */
 export const MissingIndex = Schema.Struct({
   collection: Schema.String,
   /** Such as `the unique index "email"`. */
@@ -34,15 +28,12 @@ export const MissingIndex = Schema.Struct({
   /** The uses that fail without it (DB88). */
   refuses: Schema.optionalKey(Schema.Literals(["all", "adding"]))
 })
-/** @category models */
 export type MissingIndex = typeof MissingIndex.Type
 
 /**
  * Lists what a node misses. For a client's definition, `declared`, it lists the unique indexes and the expiry that an
  * unlisted collection lacks, and without `refuses` if that does not exist. A caller that may not read the database
  * gets an empty list, and is not heard.
- *
- * @category services
  */
 export class MissingIndexes extends Service.make("distri/MissingIndexes", {
   payload: Schema.Struct({ declared: Schema.optionalKey(Declared) }),

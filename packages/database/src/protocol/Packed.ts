@@ -14,8 +14,6 @@ import { alreadyUnshared } from "@distri/rpc/codec/values/unshared"
 /**
  * Wraps `schema` so that it encodes to packed bytes. The encoded type of `schema` may contain only JSON
  * values, dates and bytes.
- *
- * @category schemas
  */
 export const packed = <T, E>(schema: Schema.Codec<T, E>): Schema.Codec<T, Uint8Array> =>
   Schema.Uint8Array.pipe(

@@ -25,7 +25,7 @@ const FindRequest = Schema.Struct({
   total: Schema.optionalKey(Schema.Boolean)
 })
 
-/** Reads one page of a query. An untyped caller gets `{documents, next?, total?, version}`. @category protocols */
+/** Reads one page of a query. An untyped caller gets `{documents, next?, total?, version}`. */
 export class Find extends Service.make("distri/Find", {
   ...readServiceOptions,
   payload: packed(FindRequest),
@@ -35,7 +35,7 @@ export class Find extends Service.make("distri/Find", {
 
 const ExplainRequest = Schema.Struct({ ...Query.fields, ...consistencyFields })
 
-/** Reports the plan of a query and its cost. @category protocols */
+/** Reports the plan of a query and its cost. */
 export class Explain extends Service.make("distri/Explain", {
   ...readServiceOptions,
   payload: packed(ExplainRequest),
@@ -45,7 +45,7 @@ export class Explain extends Service.make("distri/Explain", {
 
 const AggregateRequest = Schema.Struct({ ...Aggregation.fields, ...consistencyFields })
 
-/** Groups documents and computes fields for each group (see `Queries.aggregate`). @category protocols */
+/** Groups documents and computes fields for each group (see `Queries.aggregate`). */
 export class Aggregate extends Service.make("distri/Aggregate", {
   ...readServiceOptions,
   payload: packed(AggregateRequest),
@@ -62,7 +62,7 @@ const DistinctRequest = Schema.Struct({
   ...consistencyFields
 })
 
-/** Lists the distinct values at `path` (see `Queries.distinct`). @category protocols */
+/** Lists the distinct values at `path` (see `Queries.distinct`). */
 export class Distinct extends Service.make("distri/Distinct", {
   ...readServiceOptions,
   payload: packed(DistinctRequest),
@@ -83,8 +83,6 @@ const LiveRequest = Schema.Struct({
  * A live query for untyped callers. Replies with one page and its `etag`. A request with that `etag` is a
  * long poll: it returns when the page has changed, or after `waitMs` (default and at most 20 s). `more` tells
  * whether further documents match.
- *
- * @category protocols
  */
 export class LiveQuery extends Service.make("distri/LiveQuery", {
   ...readServiceOptions,

@@ -14,11 +14,7 @@ import { LogIndex } from "@distri/store/value/LogIndex"
 import type { WatchError } from "./DatabaseError.ts"
 import { ResumeToken } from "./Documents.ts"
 
-/**
- * The longest wait of a poll, in ms. Shorter than the idle timeouts of connections and proxies.
- *
- * @category configuration
- */
+/** The longest wait of a poll, in ms. Shorter than the idle timeouts of connections and proxies. */
 export const waitMaxMs = 20_000
 
 /**
@@ -30,8 +26,6 @@ export const waitMaxMs = 20_000
  *   log. Default: the log id that a client sends with each request, or else the node's own.
  * - `limit`: events per reply, default and at most 1,000. A reply also ends at about 768 KiB.
  * - `waitMs`: how long to wait for a change. The node caps it at 20 s. Default 0.
- *
- * @category schemas
  */
 export const WatchPoll = Schema.Struct({
   collection: Schema.String,
@@ -45,10 +39,9 @@ export const WatchPoll = Schema.Struct({
   limit: Schema.optionalKey(Schema.Int.check(Schema.isBetween({ minimum: 1, maximum: pageMax }))),
   waitMs: Schema.optionalKey(Schema.Natural)
 })
-/** @category models */
 export type WatchPoll = typeof WatchPoll.Type
 
-/** See `ChangeEvent` in `Documents.ts`. @category schemas */
+/** See `ChangeEvent` in `Documents.ts`. */
 export const WatchedChange = Schema.Struct({
   kind: Schema.Literals(["entered", "changed", "left"]),
   cause: Schema.Literals(["added", "updated", "deleted", "expired"]),
@@ -58,7 +51,6 @@ export const WatchedChange = Schema.Struct({
   after: Schema.optionalKey(FieldsSchema),
   token: ResumeToken
 })
-/** @category models */
 export type WatchedChange = typeof WatchedChange.Type
 
 /**
@@ -67,8 +59,6 @@ export type WatchedChange = typeof WatchedChange.Type
  * - `node`: the address of the node that replied. The client may send its next poll there.
  * - `start`: the position at which the poll began.
  * - `token`: the position after the last change examined. It advances even if no change matched.
- *
- * @category schemas
  */
 export const WatchReply = Schema.Struct({
   node: Schema.String,
@@ -76,7 +66,6 @@ export const WatchReply = Schema.Struct({
   events: Schema.Array(WatchedChange),
   token: ResumeToken
 })
-/** @category models */
 export type WatchReply = typeof WatchReply.Type
 
 /**

@@ -16,7 +16,7 @@ import { packed } from "./Packed.ts"
  */
 const transactionOptions = { ...writeOptions, repeat: "read", concurrency: 10_000 } as const
 
-/** Like `Execute` (`DocumentServices.ts`), but the typed result may contain documents. @category protocols */
+/** Like `Execute` (`DocumentServices.ts`), but the typed result may contain documents. */
 export class ExecuteV2 extends Service.make("distri/Execute", {
   ...writeOptions,
   payload: packed(Schema.Struct({ operation: UserOperation })),
@@ -24,14 +24,14 @@ export class ExecuteV2 extends Service.make("distri/Execute", {
   bytes: { decode: JsonApi.decodeExecute, encode: JsonApi.encodeReply }
 }) {}
 
-/** Like `ExecuteAll`, but each result may contain documents, so it takes fewer commands. @category protocols */
+/** Like `ExecuteAll`, but each result may contain documents, so it takes fewer commands. */
 export class ExecuteAllV2 extends Service.make("distri/ExecuteAll", {
   ...writeOptions,
   payload: Schema.Struct({ commands: Schema.Array(ZeroCopyBytes).check(Schema.isMaxLength(32)) }),
   success: packed(Schema.Array(Schema.Union([WrittenV2, WriteError])))
 }) {}
 
-/** Serves a read inside a transaction, or the dry run of one of its writes. @category protocols */
+/** Serves a read inside a transaction, or the dry run of one of its writes. */
 export class Preview extends Service.make("distri/Preview", {
   ...transactionOptions,
   payload: packed(PreviewRequest),
@@ -39,7 +39,7 @@ export class Preview extends Service.make("distri/Preview", {
   bytes: { decode: JsonApi.decodeAs(PreviewRequest), encode: JsonApi.encodeReply }
 }) {}
 
-/** Queues a transaction that had a conflict, and replies when it may retry. @category protocols */
+/** Queues a transaction that had a conflict, and replies when it may retry. */
 export class Reserve extends Service.make("distri/Reserve", {
   ...transactionOptions,
   payload: Reservation

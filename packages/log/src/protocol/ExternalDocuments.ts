@@ -19,7 +19,6 @@ import type * as Stream from "effect/Stream"
 import type { Overloaded } from "@distri/rpc/request/RpcError"
 import type { Unavailable } from "./ReplicatedLog.ts"
 
-/** @category models */
 export interface Listener {
   readonly push: (index: LogIndex, changes: ReadonlyArray<Change | Dropped>) => void
   /** The changes up to `index` were skipped. */
@@ -30,7 +29,7 @@ export interface Listener {
   readonly searched?: ((search: LargeSearch, timeMs: number) => void) | undefined
 }
 
-/** Unless the list `isCut`, it has all changes up to `through`. A cut list has at least two. @category models */
+/** Unless the list `isCut`, it has all changes up to `through`. A cut list has at least two. */
 export type History =
   | {
       readonly _tag: "Changes"
@@ -40,10 +39,10 @@ export type History =
     }
   | { readonly _tag: "Pruned"; readonly oldest: LogIndex }
 
-/** Runs work on one state, and loads what it needs. `begin` may be called several times. @category models */
+/** Runs work on one state, and loads what it needs. `begin` may be called several times. */
 export type Run = <A>(begin: () => Work<A>) => Effect.Effect<A, Unavailable | Overloaded>
 
-/** The part that one reader has in the memory for loaded documents. @category models */
+/** The part that one reader has in the memory for loaded documents. */
 export interface Holding {
   /** Whether it may hold this much in all. */
   readonly fits: (bytes: number) => boolean
@@ -52,7 +51,6 @@ export interface Holding {
   readonly release: () => void
 }
 
-/** @category models */
 export interface ReadMemory {
   /** For one run of a handler, which may keep all that it reads. */
   readonly hold: () => Holding
@@ -60,7 +58,7 @@ export interface ReadMemory {
   readonly isShort: () => boolean
 }
 
-/** The next place in an engine's serial order. It is lost once another entry has taken that place. @category models */
+/** The next place in an engine's serial order. It is lost once another entry has taken that place. */
 export interface ExternalSlot {
   /** Includes the uncommitted entries before the slot, and only their keys. */
   readonly before: State
@@ -82,7 +80,6 @@ export interface ExternalSlot {
   readonly confirm: () => Effect.Effect<boolean>
 }
 
-/** @category models */
 export interface SerialOrder {
   /**
    * Waits for the commit in progress. The caller must use the slot before it pauses, or another may take it. While
@@ -100,7 +97,6 @@ export interface SerialOrder {
   readonly uncommittedChanges: () => ReadonlyArray<Change | Dropped>
 }
 
-/** @category models */
 export interface ExternalDocuments {
   /** The collections that the states hold whole, without a base. */
   readonly resident: ReadonlyArray<string>

@@ -14,11 +14,7 @@ import type { EngineServers } from "./LogEngine.ts"
 import type { Health, HealthRequest, JoinRequest, JoinResponse } from "./LogServices.ts"
 import type { ReplicatedLog, Unavailable } from "./ReplicatedLog.ts"
 
-/**
- * The state of the log as this node sees it.
- *
- * @category models
- */
+/** The state of the log as this node sees it. */
 export interface LogStatus {
   readonly role: LogRole
   readonly term: number
@@ -39,7 +35,6 @@ export interface LogStatus {
   readonly faultTolerance: number
 }
 
-/** @category services */
 export class LogMember extends Context.Service<
   LogMember,
   {

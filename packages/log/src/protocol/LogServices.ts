@@ -42,11 +42,7 @@ const commonErrors = [Unavailable, LogRegressed, WrongCluster] as const
 /** `node/incarnation`. A node gets a new incarnation, a random id, whenever it starts with empty storage. */
 const MemberId = Schema.String.check(Schema.isBetweenLength(3, 256))
 
-/**
- * The request of `JoinLog`. It identifies the calling node and its current incarnation.
- *
- * @category models
- */
+/** The request of `JoinLog`. It identifies the calling node and its current incarnation. */
 export const JoinRequest = Schema.Struct({
   cluster: ClusterId,
   id: MemberId,
@@ -56,7 +52,6 @@ export const JoinRequest = Schema.Struct({
   /** The id of the log that the caller holds data of, if any. The caller then cannot join another log. */
   log: Schema.optionalKey(LogId)
 })
-/** @category models */
 export type JoinRequest = typeof JoinRequest.Type
 
 /**
@@ -68,8 +63,6 @@ export type JoinRequest = typeof JoinRequest.Type
  * - `leader`: the leader's node name. Absent if the responder knows no leader.
  * - `members`: the voters and learners, as far as the responder knows.
  * - `wanted`: whether the caller is a member or will become one. Only the leader sets it.
- *
- * @category models
  */
 export const JoinResponse = Schema.Struct({
   id: MemberId,
@@ -80,14 +73,11 @@ export const JoinResponse = Schema.Struct({
   members: Schema.Array(MemberId),
   wanted: Schema.optionalKey(Schema.Boolean)
 })
-/** @category models */
 export type JoinResponse = typeof JoinResponse.Type
 
 /**
  * Announces the caller and asks for the state of the log. Non-members call it periodically, which is how
  * the leader learns about candidates for membership.
- *
- * @category protocols
  */
 export class JoinLog extends Service.make("JoinLog", {
   payload: JoinRequest,
@@ -97,19 +87,16 @@ export class JoinLog extends Service.make("JoinLog", {
   repeat: "read"
 }) {}
 
-/** The leader's view of the voters. `LogStatus` explains the fields. @category models */
+/** The leader's view of the voters. `LogStatus` explains the fields. */
 export const Health = Schema.Struct({
   voters: Schema.Array(Schema.String),
   faultTolerance: Schema.Int
 })
-/** @category models */
 export type Health = typeof Health.Type
 
 /**
  * Tells the leader the state of the caller's disk, and returns the leader's view once it differs from
  * `known`, or after 20 s.
- *
- * @category protocols
  */
 export class LogHealth extends Service.make("distri/LogHealth", {
   payload: Schema.Struct({
@@ -123,14 +110,11 @@ export class LogHealth extends Service.make("distri/LogHealth", {
   access: "internal",
   repeat: "read"
 }) {}
-/** @category models */
 export type HealthRequest = Service.Payload<typeof LogHealth>
 
 /**
  * Asks the leader to remove a node from the members, and replies when the node is removed. A node that is
  * not the leader rejects the request immediately.
- *
- * @category protocols
  */
 export class LeaveLog extends Service.make("LeaveLog", {
   payload: Schema.Struct({ ...logIdentity, node: Schema.String }),
@@ -143,8 +127,6 @@ export class LeaveLog extends Service.make("LeaveLog", {
 /**
  * Appends an entry. Only the leader accepts it. The RPC layer never retries this call, so the log holds at
  * most one copy for each attempt of the caller (RL3).
- *
- * @category protocols
  */
 export class AppendEntry extends Service.make("AppendEntry", {
   payload: Schema.Struct({
@@ -161,11 +143,7 @@ export class AppendEntry extends Service.make("AppendEntry", {
   repeat: "once"
 }) {}
 
-/**
- * Like `AppendEntry`, for several entries, and returns the index or the error of each.
- *
- * @category protocols
- */
+/** Like `AppendEntry`, for several entries, and returns the index or the error of each. */
 export class AppendEntries extends Service.make("distri/AppendEntries", {
   payload: Schema.Struct({
     ...logIdentity,
@@ -180,11 +158,7 @@ export class AppendEntries extends Service.make("distri/AppendEntries", {
   repeat: "once"
 }) {}
 
-/**
- * Returns the log index that a linearizable read must wait for (`ReplicatedLog.barrier`).
- *
- * @category protocols
- */
+/** Returns the log index that a linearizable read must wait for (`ReplicatedLog.barrier`). */
 export class LogBarrier extends Service.make("LogBarrier", {
   payload: Schema.Struct(logIdentity),
   success: Schema.Struct({ log: LogId, index: LogIndex }),
@@ -196,8 +170,6 @@ export class LogBarrier extends Service.make("LogBarrier", {
 /**
  * Returns entries starting at `from`: at most 512 KiB, or one larger entry. At the end of the log it waits
  * up to `waitMs` (capped at 20 s), and then returns an empty array.
- *
- * @category protocols
  */
 export class ReadEntries extends Service.make("ReadEntries", {
   payload: Schema.Struct({ ...logIdentity, from: LogIndex, waitMs: Schema.Number }),
@@ -210,8 +182,6 @@ export class ReadEntries extends Service.make("ReadEntries", {
 /**
  * Without `snapshot`, returns a reference to the latest snapshot in `latest`, if there is one. With
  * `snapshot`, returns up to 256 KiB of it in `data`, starting at `offset`.
- *
- * @category protocols
  */
 export class ReadSnapshot extends Service.make("ReadSnapshot", {
   payload: Schema.Struct({
@@ -234,7 +204,6 @@ export class ReadSnapshot extends Service.make("ReadSnapshot", {
   repeat: "read"
 }) {}
 
-/** @category protocols */
 export class LogServices extends RpcGroup.make(
   AppendEntry,
   AppendEntries,

@@ -13,8 +13,6 @@ import type * as Service from "@distri/rpc/service/Service"
  * No reply arrived. `started` is false only if the request certainly did not reach a handler. `refused` is
  * true if nothing listens at the node's address (connection refused), and otherwise false or absent.
  * `isNotOffered` is true if the node lacks the service.
- *
- * @category errors
  */
 export class CallFailed extends Schema.TaggedError<CallFailed>()("CallFailed", {
   started: Schema.Boolean,
@@ -26,11 +24,7 @@ export class CallFailed extends Schema.TaggedError<CallFailed>()("CallFailed", {
   }
 }
 
-/**
- * Calls any service at one node.
- *
- * @category models
- */
+/** Calls any service at one node. */
 export type Caller = <S extends Service.Any>(
   service: S,
   payload: Service.Payload<S>
@@ -39,8 +33,6 @@ export type Caller = <S extends Service.Any>(
 /**
  * Sends requests and Raft messages to other nodes. A `node` parameter is a node's name. Network addresses are
  * needed too, because a node's name is unknown until it has replied.
- *
- * @category services
  */
 export class RaftTransport extends Context.Service<
   RaftTransport,

@@ -56,11 +56,7 @@ export const LogEntry = Schema.Struct({
 /** @category models */
 export type LogEntry = typeof LogEntry.Type
 
-/**
- * The size that an entry counts for in buffers and batches: its data plus a fixed overhead.
- *
- * @category getters
- */
+/** The size that an entry counts for in buffers and batches: its data plus a fixed overhead. */
 export const entryBytes = (data: Uint8Array): number => data.length + 64
 
 /**
@@ -159,7 +155,7 @@ export type EntryHandler<E> = (
 /** @category errors */
 export type AppendError = Overloaded | TooLarge | Unavailable | Ambiguous
 
-/** With `documents`, the session of the command must belong to `owner`, if given (SE5). @category models */
+/** With `documents`, the session of the command must belong to `owner`, if given (SE5). */
 export type Appended = { readonly id: string; readonly owner?: string | undefined }
 
 /** @internal */
@@ -192,8 +188,6 @@ export interface Tail {
 
 /**
  * A file for what a node has derived from its latest snapshot, to speed up its next start. It may be lost or outdated.
- *
- * @category models
  */
 export interface LocalCache {
   /** Ends early if the file is missing or damaged. */
@@ -359,11 +353,7 @@ export class ReplicatedLog extends Context.Service<
 export const retainedEntries = (log: ReplicatedLog["Service"], from: LogIndex) =>
   Stream.catchTag((log.retained ?? log.entries)(from), "Compacted", () => Stream.empty)
 
-/**
- * Passes the entries starting at `from` to `onEntries`. Prefers `log.consume` to `log.entries`.
- *
- * @category combinators
- */
+/** Passes the entries starting at `from` to `onEntries`. Prefers `log.consume` to `log.entries`. */
 export const consume = <E>(
   log: ReplicatedLog["Service"],
   from: LogIndex,

@@ -51,7 +51,6 @@ export interface ClusterState {
   readonly limits: Limits
 }
 
-/** @category configuration */
 export interface Limits {
   /** The maximum number of voters: 1, 3 or 5. Default 5. More survive more failures, but slow down writes. */
   readonly votersMax: number
@@ -69,7 +68,6 @@ export interface Limits {
   readonly promotableEntries: number
 }
 
-/** @category configuration */
 export const defaultLimits: Limits = {
   votersMax: 5,
   silentVoterMs: 600_000,

@@ -64,7 +64,7 @@ export interface DiskFile {
   readonly writeDurably?: (offset: number, bytes: Uint8Array) => Effect.Effect<void, DiskFailed>
 }
 
-/** `file.writeDurably`, or `writeAt` and then `sync`. @category combinators */
+/** `file.writeDurably`, or `writeAt` and then `sync`. */
 export const writeDurably = (
   file: DiskFile,
   offset: number,

@@ -39,7 +39,6 @@ import { afterBatch, afterCompaction, type LogState, withHardState } from "./pur
 import { encodeCompaction, encodeHead, mergeBatches } from "./pure/RecordBody.ts"
 import * as WriteAheadLog from "./WriteAheadLog.ts"
 
-/** @category configuration */
 export interface Options {
   /** The data folder, created if it is missing. Each node needs its own. */
   readonly directory: string
@@ -58,10 +57,9 @@ export interface Options {
 const segmentDefaultBytes = 64 * 1024 * 1024
 const segmentMaxBytes = 1024 * 1024 * 1024
 
-/** The file in the data folder that a new cloud is restored from. @category configuration */
+/** The file in the data folder that a new cloud is restored from. */
 export const backupName = "restore.backup"
 
-/** @category errors */
 export type OpenError = DiskFailed | StorageOpenError
 
 /**
@@ -71,19 +69,13 @@ export type OpenError = DiskFailed | StorageOpenError
  * - `ForeignFolder`: the folder belongs to another node or cloud.
  * - `NewerFormat`: a newer release wrote the folder.
  * - `LogDamaged`: the folder is damaged, and no other node is known to have the log.
- *
- * @category layers
  */
 export const layer = (
   options: Options
 ): Layer.Layer<LogStorage, OpenError, Disk | SecureRandom.SecureRandom> =>
   Layer.effect(LogStorage, make(options))
 
-/**
- * Like `layer`, but opens the storage in the caller's scope.
- *
- * @category constructors
- */
+/** Like `layer`, but opens the storage in the caller's scope. */
 export const make = Effect.fnUntraced(function* (options: Options) {
   const { directory } = options
   const segmentBytes = Math.min(options.segmentBytes ?? segmentDefaultBytes, segmentMaxBytes)
@@ -146,8 +138,6 @@ export type LogWriter = Pick<LogStorage["Service"], "begin" | "write" | "compact
  * `tail` is the position at which appending resumes. `initial` is undefined for an empty folder. After a
  * record that refers to a new snapshot has become durable, the writer calls `removeObsoleteSnapshots` with
  * the new state.
- *
- * @category constructors
  */
 const makeLogWriter = Effect.fnUntraced(function* (
   folder: Folder,

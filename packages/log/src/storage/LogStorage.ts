@@ -20,11 +20,7 @@ import type { Restored } from "@distri/raft/Restored"
 import type { SnapshotMeta } from "@distri/raft/SnapshotMeta"
 import type { Corrupt, LocalCache, LogId, Unavailable } from "../protocol/ReplicatedLog.ts"
 
-/**
- * The storage has failed and accepts no more writes. `what` describes the failed operation.
- *
- * @category errors
- */
+/** The storage has failed and accepts no more writes. `what` describes the failed operation. */
 export class StorageFailed extends Schema.TaggedError<StorageFailed>()("StorageFailed", {
   what: Schema.String,
   cause: Schema.Defect()
@@ -37,8 +33,6 @@ export class StorageFailed extends Schema.TaggedError<StorageFailed>()("StorageF
 /**
  * The log that the storage contained when it was opened: the id given to `begin`, and the state that Raft
  * restarts from.
- *
- * @category models
  */
 export interface StoredLog {
   readonly log: LogId
@@ -48,8 +42,6 @@ export interface StoredLog {
 /**
  * A complete snapshot, `bytes` long. `reference` is its name in the storage, and `digest` its SHA-256 in
  * hexadecimal.
- *
- * @category models
  */
 export interface StoredSnapshot {
   readonly reference: string
@@ -57,7 +49,6 @@ export interface StoredSnapshot {
   readonly digest: string
 }
 
-/** @category services */
 export class LogStorage extends Context.Service<
   LogStorage,
   {

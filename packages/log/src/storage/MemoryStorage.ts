@@ -21,7 +21,6 @@ import {
   type SnapshotRetention
 } from "./pure/SnapshotRetention.ts"
 
-/** @category configuration */
 export interface Options {
   /**
    * The size limit of one snapshot. Default 1 GiB. Memory holds the two latest snapshots of the log, and
@@ -30,13 +29,11 @@ export interface Options {
   readonly snapshotMaxBytes?: number | undefined
 }
 
-/** @category layers */
 export const layer = (
   options: Options = {}
 ): Layer.Layer<LogStorage, never, SecureRandom.SecureRandom> =>
   Layer.effect(LogStorage, make(options))
 
-/** @category constructors */
 export const make = Effect.fnUntraced(function* (options: Options = {}) {
   const random = yield* SecureRandom.SecureRandom
   const snapshots = makeSnapshots(options.snapshotMaxBytes ?? 1024 * 1024 * 1024)

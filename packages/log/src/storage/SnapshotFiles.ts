@@ -32,11 +32,7 @@ export interface SnapshotFiles extends Snapshots {
   readonly retain: (state: LogState) => Effect.Effect<void, DiskFailed>
 }
 
-/**
- * `state` is the recovered state of the log, or undefined for an empty folder.
- *
- * @category constructors
- */
+/** `state` is the recovered state of the log, or undefined for an empty folder. */
 export const make = (folder: Folder, state: LogState | undefined): SnapshotFiles => {
   let retention: SnapshotRetention = {
     referenced: state ? retainedSnapshots(state) : [],

@@ -80,8 +80,6 @@ export interface WriteAheadLog {
 /**
  * Opens the log for appending after `tail`. `encodeHead` returns the body of a head record: the checkpoint of
  * the log's state that starts each segment, so that older segments can be deleted.
- *
- * @category constructors
  */
 export const make = Effect.fnUntraced(function* (
   folder: Folder,

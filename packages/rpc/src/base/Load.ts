@@ -8,11 +8,7 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 
-/**
- * The memory of this process.
- *
- * @category models
- */
+/** The memory of this process. */
 export interface Memory {
   /** How large the heap may grow. The node assumes that the same amount is available outside the heap. */
   readonly heapBytes: number
@@ -25,11 +21,7 @@ export interface Memory {
   readonly collect: () => void
 }
 
-/**
- * What the thread has done since some moment. All figures only grow.
- *
- * @category models
- */
+/** What the thread has done since some moment. All figures only grow. */
 export interface ThreadTimes {
   /** Not idle in the event loop, by the clock. */
   readonly activeMs: number

@@ -16,13 +16,13 @@ import * as Result from "effect/Result"
 import * as Stream from "effect/Stream"
 import { isPlain } from "@distri/store/value/Compare"
 
-/** `what` completes "it returned ...", and has none of the value's data. @category models */
+/** `what` completes "it returned ...", and has none of the value's data. */
 export interface No {
   readonly what: string
   readonly cure: string
 }
 
-/** The slip that `value` is, if any. `Effect.succeed(...)` is none, since it holds no work. @category getters */
+/** The slip that `value` is, if any. `Effect.succeed(...)` is none, since it holds no work. */
 export const slipOf = (value: unknown): No | undefined => {
   if (!Predicate.isObjectKeyword(value)) return undefined
   if (value instanceof Error) return returnedError(value.name)
@@ -36,7 +36,7 @@ export const slipOf = (value: unknown): No | undefined => {
   return isGenerator(value) ? notYielded("a generator") : undefined
 }
 
-/** The slip of returning the error with this name. @category constructors */
+/** The slip of returning the error with this name. */
 export const returnedError = (name: string): No => ({
   what: `the error ${name}`,
   cure: "to fail with it, write return yield* Effect.fail(...) around it"
@@ -45,8 +45,6 @@ export const returnedError = (name: string): No => ({
 /**
  * Why `value` is no yes, for a check that passes by returning nothing, `true`, or what it has found. An `Option`,
  * a `Result`, a list and an object without an id count as what they hold. `emptyListPasses`: for a check of each of no items.
- *
- * @category getters
  */
 export const refusalOf = (value: unknown, emptyListPasses = false): No | undefined => {
   if (value === undefined) return undefined
@@ -74,7 +72,7 @@ export const refusalOf = (value: unknown, emptyListPasses = false): No | undefin
   return isNo ? { what: describe(value), cure: plainNo } : undefined
 }
 
-/** What a guard or a lookup admits by: `true`, or a document that it has found (AC10). @category guards */
+/** What a guard or a lookup admits by: `true`, or a document that it has found (AC10). */
 export const isYes = (value: unknown): boolean =>
   value === true || (Option.isOption(value) ? Option.exists(value, isYes) : "_id" in Object(value))
 
@@ -91,10 +89,10 @@ const decidingFieldsOf = (value: unknown): ReadonlyArray<unknown> => {
 const plainNo =
   "that is a no. To say no, fail with an error; to say yes whatever the value is, return true"
 
-/** Whether the callback has answered no, such as by `false` or `Option.none`, and made no mistake. @category guards */
+/** Whether the callback has answered no, such as by `false` or `Option.none`, and made no mistake. */
 export const isPlainNo = (no: No | undefined): boolean => no?.cure === plainNo
 
-/** Completes "it returned ...", for a callback that has to return one type. @category getters */
+/** Completes "it returned ...", for a callback that has to return one type. */
 export const describe = (value: unknown): string => {
   if (typeof value === "string") return value === "" ? "an empty text" : "a text"
   if (!value || value === true) return String(value)
@@ -107,7 +105,7 @@ export const describe = (value: unknown): string => {
   return typeof value === "object" ? "an object" : `a ${typeof value}`
 }
 
-/** The defect of the callback `who`. @category constructors */
+/** The defect of the callback `who`. */
 export const errorOf = (who: string, { cure, what }: No): TypeError =>
   new TypeError(`${who} returned ${what}; ${cure}`)
 

@@ -11,11 +11,7 @@ const table = Uint32Array.from({ length: 256 }, (_, byte) => {
   return remainder
 })
 
-/**
- * The checksum of `bytes`, as an unsigned 32-bit number.
- *
- * @category functions
- */
+/** The checksum of `bytes`, as an unsigned 32-bit number. */
 export const crc32 = (bytes: Uint8Array): number => {
   let remainder = 0xffffffff
   for (const byte of bytes) remainder = table[(remainder ^ byte) & 0xff]! ^ (remainder >>> 8)

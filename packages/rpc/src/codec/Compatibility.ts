@@ -13,17 +13,11 @@ import type { Check, Field, Shape, Type } from "./Shape.ts"
  * - `ignored`: the reader does not know the field, and drops it.
  * - `some`: the reader rejects some values, and calls with those values fail.
  * - `all`: no call can succeed, so the client sends none.
- *
- * @category models
  */
 export type Severity = (typeof severities)[number]
 const severities = ["ignored", "some", "all"] as const
 
-/**
- * `caller` and `node` describe each side's type at `path`, such as `payload.items[].price`.
- *
- * @category models
- */
+/** `caller` and `node` describe each side's type at `path`, such as `payload.items[].price`. */
 export interface Difference {
   readonly path: string
   readonly caller: string
@@ -31,7 +25,7 @@ export interface Difference {
   readonly severity: Severity
 }
 
-/** `isStrict`: the node refuses the unknown fields of a payload (`unknownFields.ts`). @category combinators */
+/** `isStrict`: the node refuses the unknown fields of a payload (`unknownFields.ts`). */
 export const compare = (
   caller: Shape,
   node: Shape,
@@ -61,11 +55,7 @@ export const compare = (
   ]
 }
 
-/**
- * The error for a difference between schemas, as the caller sees it. `started`: whether the handler has run.
- *
- * @category errors
- */
+/** The error for a difference between schemas, as the caller sees it. `started`: whether the handler has run. */
 export const schemaMismatch = (
   service: string,
   { caller, node, path }: Omit<Difference, "severity">,

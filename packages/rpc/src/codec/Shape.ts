@@ -21,11 +21,9 @@ const Check = Schema.Struct({
   text: Schema.String,
   bounds: Schema.Record(Schema.String, Schema.Number)
 })
-/** @category models */
 export type Check = typeof Check.Type
 
 const Field = Schema.Struct({ name: Schema.String, type: Index, isOptional: Schema.Boolean })
-/** @category models */
 export type Field = typeof Field.Type
 
 /**
@@ -46,15 +44,12 @@ const Type = Schema.Struct({
   members: Schema.optionalKey(Schema.Array(Index)),
   checks: Schema.optionalKey(Schema.Array(Check))
 })
-/** @category models */
 export type Type = typeof Type.Type
 
 /**
  * `result` is the service's success value, or an item of its output stream. `input` is an item of its input
  * stream, or an empty union if it has none. `flow` states which of these streams exist, in words such as
  * "no stream" or "a stream in".
- *
- * @category schemas
  */
 export const Shape = Schema.Struct({
   flow: Schema.String,
@@ -66,10 +61,8 @@ export const Shape = Schema.Struct({
   middleware: Schema.optionalKey(Schema.Array(Schema.String)),
   types: Schema.Array(Type)
 })
-/** @category models */
 export type Shape = typeof Shape.Type
 
-/** @category getters */
 export const of = memoize((service: Rpc.AnyWithProps): Shape => {
   const { error, streamKind, input = Schema.Never, output, payload, success } = Parts.of(service)
   const types: Array<Type> = []
@@ -95,12 +88,10 @@ export const of = memoize((service: Rpc.AnyWithProps): Shape => {
 
 const Json = Schema.fromJsonString(Schema.toCodecJson(Shape))
 
-/** @category encoding */
 export const encode = memoize((shape: Shape): Uint8Array =>
   new TextEncoder().encode(Schema.encodeSync(Json)(shape))
 )
 
-/** @category decoding */
 export const decode = (bytes: Uint8Array) =>
   Schema.decodeOption(Json)(new TextDecoder().decode(bytes))
 
@@ -171,7 +162,7 @@ const typeWithoutChecks = (ast: SchemaAST.AST, indexOf: IndexOf): Type => {
 const literalOf = (value: SchemaAST.LiteralValue) =>
   typeof value === "bigint" ? `${value}n` : JSON.stringify(value)
 
-/** The name of a declaration, such as `Date`. @category getters */
+/** The name of a declaration, such as `Date`. */
 export const declarationName = (ast: SchemaAST.Declaration): string =>
   builtInName(ast) || (representationOf(ast).id ?? "declaration")
 

@@ -22,7 +22,7 @@ import { makeDial } from "./dial.ts"
 import { NodeTable } from "./NodeTable.ts"
 import type { Introduction } from "../wire/Handshake.ts"
 
-/** The identity of this process, and the first addresses to dial. @category models */
+/** The identity of this process, and the first addresses to dial. */
 export interface ConnectionPoolOptions {
   /** The initial addresses. One reachable node is enough. */
   readonly seeds: ReadonlyArray<Address.Address>
@@ -30,13 +30,12 @@ export interface ConnectionPoolOptions {
   readonly hello: Introduction
 }
 
-/** An address and why it cannot be reached now. @category models */
+/** An address and why it cannot be reached now. */
 export interface Unreachable {
   readonly address: Address.Address
   readonly error: OpenError
 }
 
-/** @category services */
 export class ConnectionPool extends Context.Service<
   ConnectionPool,
   {

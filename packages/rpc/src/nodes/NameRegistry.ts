@@ -38,7 +38,6 @@ export class NameTaken extends Schema.TaggedError<NameTaken>()("NameTaken", {
   }
 }
 
-/** @category services */
 export class NameRegistry extends Context.Service<
   NameRegistry,
   {

@@ -76,11 +76,7 @@ const adviceFor = ({ retryAfterMs, tried }: NoNodeAvailable): string => {
     : "Wait until a node is ready, or start one that offers the service."
 }
 
-/**
- * Set while a client is built in a node's process. That node then gets every request that it can take.
- *
- * @category references
- */
+/** Set while a client is built in a node's process. That node then gets every request that it can take. */
 export const PreferredNode = Context.Reference<
   { readonly node: NodeId; readonly address: Address } | undefined
 >("@distri/core/nodes/PreferredNode", { defaultValue: () => undefined })

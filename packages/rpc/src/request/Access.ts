@@ -79,7 +79,7 @@ export type Identity =
  */
 export type Callers = "anyone" | "clients" | "nodes" | ((caller: Identity) => boolean | string)
 
-/** Validates the `callers` option, which JavaScript code can set to any value. @category predicates */
+/** Validates the `callers` option, which JavaScript code can set to any value. */
 export const isCallers = (callers: unknown): boolean =>
   callers === undefined ||
   callers === "anyone" ||
@@ -97,7 +97,7 @@ export const PeerIdentity = Context.Reference<Identity>("@distri/core/service/Pe
   defaultValue: () => ({ _tag: "Anonymous" })
 })
 
-/** The facts about a caller that authorization uses. @category models */
+/** The facts about a caller that authorization uses. */
 export interface Principal {
   readonly identity: Identity
   /** True if the cloud has no key, so callers are on this machine and not authenticated. Default: false. */
@@ -109,8 +109,6 @@ export interface Principal {
 /**
  * Derives a caller's identity from the transport's proof and the node name in the caller's hello. If the two
  * conflict, returns the reason for rejecting the connection.
- *
- * @category constructors
  */
 export const identify = (proof: Proof, node: string | undefined): Identity | string => {
   switch (proof._tag) {
@@ -134,11 +132,7 @@ export const identify = (proof: Proof, node: string | undefined): Identity | str
 /** The reason in `NotAuthorized` is truncated to this length. */
 const reasonMaxLength = 2000
 
-/**
- * Like `denialReason`, for a reply. If a custom rule throws, calls `onDefect` and rejects the caller.
- *
- * @category predicates
- */
+/** Like `denialReason`, for a reply. If a custom rule throws, calls `onDefect` and rejects the caller. */
 export const judgeCaller = (
   callers: Callers,
   caller: Principal,
@@ -155,8 +149,6 @@ export const judgeCaller = (
 /**
  * Applies the rule `callers`. Returns the reason for rejecting the caller, or `undefined` to allow the call.
  * Exceptions from a custom rule propagate.
- *
- * @category predicates
  */
 export const denialReason = (
   callers: Callers,

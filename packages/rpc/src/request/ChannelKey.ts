@@ -5,19 +5,17 @@
  * result for each channel (like the slots of a session in NFS 4.1). The form is a wire format.
  */
 
-/** @category models */
 export interface ChannelKey {
   /** Letters, digits, `-` and `_`. */
   readonly channel: string
   readonly seq: number
 }
 
-/** @category encoding */
 export const format = ({ seq, channel }: ChannelKey): string => `distri-slot/${channel}/${seq}`
 
 const pattern = /^distri-slot\/([\w-]{1,64})\/([1-9]\d{0,14})$/
 
-/** Undefined for any other key. @category decoding */
+/** Undefined for any other key. */
 export const parse = (key: string): ChannelKey | undefined => {
   const match = pattern.exec(key)
   return match === null ? undefined : { channel: match[1]!, seq: Number(match[2]) }

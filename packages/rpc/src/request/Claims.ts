@@ -3,7 +3,6 @@ import * as Context from "effect/Context"
 import { InvalidPayload } from "./InvalidPayload.ts"
 import { currentHeadersKey } from "../base/effectInternals.ts"
 
-/** @category models */
 export interface Claims {
   /** The end user as JSON, unchecked. Handlers get the checked one from their `User`. */
   readonly user?: string | undefined
@@ -19,14 +18,14 @@ export const userMaxLength = 4096
 /** Limits `headersLength`. */
 export const headersMaxLength = 8192
 
-/** The length of all names and values, and of their prefixes in a head. @category getters */
+/** The length of all names and values, and of their prefixes in a head. */
 export const headersLength = (headers: Claims["headers"]): number => {
   let length = 0
   for (const name in headers) length += `${name}${headers[name]}`.length + 4
   return length
 }
 
-/** The error for a request to `service` whose claims exceed a limit. @category predicates */
+/** The error for a request to `service` whose claims exceed a limit. */
 export const check = (service: string, { headers, user }: Claims): InvalidPayload | undefined => {
   if (user !== undefined && user.length > userMaxLength) {
     const issue = `its user may have at most ${userMaxLength} characters as JSON; keep the rest in the database`

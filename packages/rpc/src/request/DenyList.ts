@@ -17,7 +17,7 @@ import * as Latch from "effect/Latch"
 import type { Identity } from "./Access.ts"
 import { byDefault, denyListKey } from "./providedDenyList.ts"
 
-/** A database version, and the id of the Raft log that it belongs to. @category models */
+/** A database version, and the id of the Raft log that it belongs to. */
 export interface LogVersion {
   readonly log: string
   readonly version: number
@@ -88,20 +88,20 @@ export class DenyList {
   }
 }
 
-/** The deny list for this process's connections. Empty by default. @category references */
+/** The deny list for this process's connections. Empty by default. */
 export const CurrentDenyList = /* @__PURE__ */ Context.Reference<DenyList>(denyListKey, {
   defaultValue: () => (byDefault.list ??= new DenyList())
 })
 
-/** The name by which a caller can be denied, if it has one. @category getters */
+/** The name by which a caller can be denied, if it has one. */
 export const denyListName = (identity: Identity): string | undefined => {
   if (identity._tag === "Node") return nodeEntry(identity.node)
   return identity._tag === "Client" ? `client/${identity.name}` : undefined
 }
 
-/** The node's name on the deny list, as in `node/b`. @category getters */
+/** The node's name on the deny list, as in `node/b`. */
 export const nodeEntry = (node: string): string => `node/${node}`
 
-/** The error message for a denied caller. @category getters */
+/** The error message for a denied caller. */
 export const denialMessage = (name: string): string =>
   `this cloud refuses ${name}, until it is allowed again: distri allow ${name}`

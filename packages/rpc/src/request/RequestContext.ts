@@ -15,7 +15,6 @@ import * as Sha256 from "../base/sha256.ts"
 import type { Principal } from "./Access.ts"
 import type { Claims } from "./Claims.ts"
 
-/** @category models */
 export interface Request extends Claims {
   /** The name of the service that was called. */
   readonly service?: string | undefined
@@ -49,7 +48,6 @@ export interface Request extends Claims {
   readonly admitted?: Admitted | undefined
 }
 
-/** @category models */
 export interface Admitted {
   /** `id` and `connection` are unique on this node while it runs. */
   readonly id: number
@@ -79,11 +77,7 @@ export const timeLeft: Effect.Effect<Duration.Duration> = /* @__PURE__ */ Effect
   return Duration.millis(Math.min(Math.max(deadlineMs - nowMs, 0), 600_000))
 })
 
-/**
- * The defect that `redirect` raises. The node's `Endpoint` sends it to the caller as the error `NotReady`.
- *
- * @category models
- */
+/** The defect that `redirect` raises. The node's `Endpoint` sends it to the caller as the error `NotReady`. */
 export class Redirect {
   readonly reason: string
   readonly started: boolean
@@ -110,8 +104,6 @@ export const redirect = (
 /**
  * A caller learns nothing of a defect, unless the defect has a text under this key. `ServiceFailed` then has
  * that text in its `reference` and its message.
- *
- * @category symbols
  */
 export const shownToCaller: unique symbol = Symbol.for("@distri/core/rpc/shownToCaller")
 
@@ -119,8 +111,6 @@ export const shownToCaller: unique symbol = Symbol.for("@distri/core/rpc/shownTo
  * A platform hook that calls `start`, which runs a handler. If asynchronous work of that handler raises an
  * uncaught error, such as an unhandled promise rejection, the hook passes it to `fail`, so the error fails
  * one request instead of crashing the node. The default only calls `start`.
- *
- * @category references
  */
 export const UncaughtErrorHook = /* @__PURE__ */ Context.Reference<
   <A>(start: () => A, fail: (error: unknown) => void) => A

@@ -54,14 +54,11 @@ import { withoutActor } from "../request/Actor.ts"
 /**
  * How a request ended. For a `failure`, `error` is the typed error that `body` encodes. A refusal has a
  * `body` only if it carries the endpoint's `shape`.
- *
- * @category models
  */
 export type Response =
   | { readonly outcome: "success" | "failure"; readonly body: Uint8Array; readonly error?: unknown }
   | { readonly outcome: "refused"; readonly refusal: RpcError; readonly body?: Uint8Array }
 
-/** @category models */
 export interface Endpoint {
   readonly name: string
   readonly options: ServiceOptions
@@ -93,8 +90,6 @@ export interface Endpoint {
 /**
  * Binds a service to the handler that `context` holds for it. `node` names this node in errors, and `random`
  * generates the `reference` of a `ServiceFailed`.
- *
- * @category constructors
  */
 export const make = (
   service: Service.Any,

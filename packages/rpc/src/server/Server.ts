@@ -40,7 +40,7 @@ import { isSuccessExit } from "../codec/values/Parts.ts"
 const deadlineCheckEveryMs = 25
 const loadSampleEveryMs = 250
 
-/** Request counts and handler latencies, for the service `Stats`. @category models */
+/** Request counts and handler latencies, for the service `Stats`. */
 export interface RequestStats {
   readonly counters: Readonly<Admission.Counters>
   readonly queued: number
@@ -59,11 +59,7 @@ export interface RequestStats {
   }>
 }
 
-/**
- * The limits of admission control. See `Admission.Limits` for units and defaults.
- *
- * @category configuration
- */
+/** The limits of admission control. See `Admission.Limits` for units and defaults. */
 export const ServiceLimits = Context.Reference<Admission.Limits>(
   "@distri/core/service/ServiceLimits",
   { defaultValue: () => Admission.defaultLimits }
@@ -74,8 +70,6 @@ export const ServiceLimits = Context.Reference<Admission.Limits>(
  * caller's next read, on any node, can wait for that version. The function is called for every reply, so it
  * should return an `Exit`, which needs no fiber. If the effect suspends, a handler's reply does not wait for
  * it, and carries no version.
- *
- * @category references
  */
 export const DatabaseVersion = Context.Reference<() => Effect.Effect<LogVersion>>(
   "@distri/core/service/DatabaseVersion",
@@ -87,7 +81,6 @@ export const DatabaseVersion = Context.Reference<() => Effect.Effect<LogVersion>
 type LogVersion = Pick<LoadHead, "log" | "version">
 const unknownVersion: LogVersion = { log: "", version: 0 }
 
-/** @category services */
 export class Server extends Context.Service<
   Server,
   {

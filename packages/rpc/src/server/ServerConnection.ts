@@ -32,24 +32,16 @@ import {
 } from "../request/DenyList.ts"
 import type { NodeId, UpdateInfo } from "../wire/UpdateInfo.ts"
 
-/**
- * The result of handling a frame of Raft messages. If it has an `issue`, the node closes the connection.
- *
- * @category models
- */
+/** The result of handling a frame of Raft messages. If it has an `issue`, the node closes the connection. */
 export type RaftFrameResult = undefined | { readonly issue: string }
 
-/**
- * A connection from another node. `lastReceivedMs` returns the monotonic time of the last frame received.
- *
- * @category models
- */
+/** A connection from another node. `lastReceivedMs` returns the monotonic time of the last frame received. */
 export interface InboundConnection {
   readonly connection: Connection
   readonly lastReceivedMs: () => number
 }
 
-/** The dependencies that all inbound connections of a node share. @category models */
+/** The dependencies that all inbound connections of a node share. */
 export interface ServerContext {
   readonly node: NodeId
   /** The name of the cloud. */
@@ -78,8 +70,6 @@ export interface ServerContext {
 /**
  * Takes over the connection of a peer that asks the node to forward its frames to another peer. `session` is
  * the id of that relay, from the peer's hello. Default: the connection is closed.
- *
- * @category references
  */
 export const Relay = Context.Reference<
   (connection: Connection, peer: PeerId, session: string) => Effect.Effect<void>
@@ -94,8 +84,6 @@ const idleMaxMs = 60_000
  * deny list disconnects the caller.
  *
  * `connectionId` identifies the connection within this process.
- *
- * @category constructors
  */
 export const serve = Effect.fnUntraced(function* (
   context: ServerContext,

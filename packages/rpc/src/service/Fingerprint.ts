@@ -12,11 +12,7 @@ import { memoize } from "effect/Function"
 import * as Parts from "../codec/values/Parts.ts"
 import type * as Service from "./Service.ts"
 
-/**
- * The fingerprint of a service: 24 hexadecimal digits.
- *
- * @category getters
- */
+/** The fingerprint of a service: 24 hexadecimal digits. */
 export const of = memoize((service: Service.Any): string => {
   const { error, input, output, payload, success } = Parts.of(service)
   return hashToHex(payload, input) + hashToHex(success, output) + hashToHex(error)

@@ -2,13 +2,11 @@
 
 const methods = ["GET", "POST", "PUT", "PATCH", "DELETE"] as const
 
-/** @category models */
 export type Method = (typeof methods)[number]
 
-/** The option as a program writes it. @category models */
+/** The option as a program writes it. */
 export type Text = `${Method} /${string}`
 
-/** @category models */
 export interface HttpRoute {
   readonly method: Method
   /** As in OpenAPI: `/articles/{slug}/favorite`. */
@@ -19,7 +17,7 @@ export interface HttpRoute {
 
 const example = `"POST /articles/:slug/favorite"`
 
-/** Returns the route, or what is wrong with `text`. @category constructors */
+/** Returns the route, or what is wrong with `text`. */
 export const parse = (text: string): HttpRoute | string => {
   const [, name = "", path] = /^(\w+) +(\/.*)$/.exec(text) ?? []
   if (path === undefined) return `it is a method and a path, like ${example}`

@@ -21,7 +21,7 @@ export interface Limit<Payload = never> {
   readonly by?: "address" | ((payload: Payload) => string | number) | undefined
 }
 
-/** A call has to be within each limit of a list. @category models */
+/** A call has to be within each limit of a list. */
 export type Limits<Payload = never> = Limit<Payload> | ReadonlyArray<Limit<Payload>>
 
 /** Parsed JSON has `null` for what is not set. */
@@ -77,7 +77,7 @@ export type CountCall = (
   userId: string | undefined
 ) => Effect.Effect<void, TooManyCalls>
 
-/** Provided by a node. @category services */
+/** Provided by a node. */
 export class Limiter extends Context.Service<
   Limiter,
   (service: Service.Any, limits: Limits) => CountCall

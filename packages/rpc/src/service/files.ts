@@ -20,7 +20,7 @@ export interface StreamedFile<E = never, R = never> {
   readonly bytes: Stream.Stream<Uint8Array, E, R>
 }
 
-/** What is used of a `File` or `Blob`. @category models */
+/** What is used of a `File` or `Blob`. */
 export interface BlobLike {
   readonly name?: string
   readonly type: string

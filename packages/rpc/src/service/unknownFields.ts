@@ -19,7 +19,6 @@ import { ValueMismatch } from "../codec/values/ValueMismatch.ts"
 const ownName =
   /^distri\/|^(Stats|JoinLog|LeaveLog|AppendEntry|LogBarrier|ReadEntries|ReadSnapshot)$/
 
-/** @category predicates */
 export const refusesUnknownFields = (service: Service.Any): boolean => {
   const { access, kind, unknownFields } = optionsOf(service)
   const isOwn = access === "database" || ownName.test(service._tag)
@@ -61,7 +60,7 @@ const findUnknown = (codec: Schema.Top, given: unknown, decoded: unknown): Path 
 const formatPath = (path: Path) =>
   path.map((key) => (typeof key === "number" ? `[${key}]` : `.${key}`)).join("")
 
-/** The tolerant codec, for the receiver of a service that refuses unknown fields. @category constructors */
+/** The tolerant codec, for the receiver of a service that refuses unknown fields. */
 export const strictTolerant = (schema: Schema.Top, part: string) =>
   tolerant(schema, part, (codec, given, decoded) => {
     const path = findUnknown(codec, given, decoded)
@@ -76,7 +75,7 @@ const issueAt = (path: Path) =>
 
 type ToError<E> = (message: string, mismatch?: Schema.SchemaError, unknownField?: Path) => E
 
-/** Like `JsonCodec.jsonDecoder`. A `Void` payload takes any data but a JSON object with fields. @category constructors */
+/** Like `JsonCodec.jsonDecoder`. A `Void` payload takes any data but a JSON object with fields. */
 export const strictJsonDecoder = <E>(
   schema: Schema.Top,
   toError: ToError<E>
@@ -103,7 +102,7 @@ export const strictBytesDecoder = (schema: Schema.Top): JsonCodec.AnyBytesCodec[
   return (data) => Effect.suspend(() => decode({ data }))
 }
 
-/** The decoder of a call by name. One from the option `bytes` decides for itself. @category getters */
+/** The decoder of a call by name. One from the option `bytes` decides for itself. */
 export const bytesDecoderOf = (service: Service.Any): JsonCodec.AnyBytesCodec["decode"] => {
   const { decode } = optionsOf(service).bytes
   const { input, payload } = Parts.of(service)

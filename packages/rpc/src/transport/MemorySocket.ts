@@ -14,7 +14,6 @@ const segmentMaxBytes = 16 * 1024
 /** While more bytes than this are unread, a write completes only after the next read. */
 const unreadMaxBytes = 64 * 1024
 
-/** @category models */
 export interface MemorySocketPair {
   readonly left: Socket.Socket
   readonly right: Socket.Socket
@@ -22,7 +21,6 @@ export interface MemorySocketPair {
   readonly reset: Effect.Effect<void>
 }
 
-/** @category constructors */
 export const makePair: Effect.Effect<MemorySocketPair> = Effect.sync(() => {
   const toRight = makePipe()
   const toLeft = makePipe()

@@ -21,27 +21,15 @@ export type Proof =
   | { readonly _tag: "Node" }
   | { readonly _tag: "Client"; readonly id: PeerId; readonly name: string }
 
-/**
- * The proof of every connection on a transport without keys.
- *
- * @category constants
- */
+/** The proof of every connection on a transport without keys. */
 export const local: Proof = { _tag: "Local" }
 
-/**
- * Without a key, a caller may claim to be the client `name`, and then has the rights of that client key alone.
- *
- * @category constructors
- */
+/** Without a key, a caller may claim to be the client `name`, and then has the rights of that client key alone. */
 export const withClaim = (proof: Proof, name: string | undefined): Proof =>
   proof._tag === "Local" && name !== undefined && isClientName(name)
     ? { _tag: "Client", id: name.padEnd(43, "_") as PeerId, name }
     : proof
 
-/**
- * Whether `name` is valid for a client key. `cloud` is reserved for the holder of the cloud key.
- *
- * @category predicates
- */
+/** Whether `name` is valid for a client key. `cloud` is reserved for the holder of the cloud key. */
 export const isClientName = (name: string): boolean =>
   name !== "cloud" && /^[a-z\d][a-z\d_-]{0,31}$/.test(name)

@@ -208,11 +208,7 @@ export interface Connection {
   readonly cut?: Effect.Effect<void>
 }
 
-/**
- * Passes all frames of `connection` to `onFrames`, whether or not its transport implements `consume`.
- *
- * @category combinators
- */
+/** Passes all frames of `connection` to `onFrames`, whether or not its transport implements `consume`. */
 export const consume = <E = never>(
   connection: Connection,
   onFrames: FrameHandler<E>
@@ -223,10 +219,10 @@ export const consume = <E = never>(
     { disableYield: true }
   )
 
-/** `connection.proof`, or `Local`. @category combinators */
+/** `connection.proof`, or `Local`. */
 export const proofOf = (connection: Connection): Proof => connection.proof ?? local
 
-/** `connection.offer`. Without it nothing is queued, so the caller uses `send`. @category combinators */
+/** `connection.offer`. Without it nothing is queued, so the caller uses `send`. */
 export const offer = (
   connection: Connection,
   head: Uint8Array,
@@ -235,7 +231,7 @@ export const offer = (
   flush?: "now"
 ): boolean => connection.offer?.(head, headBytes, body, flush) === true
 
-/** Aborts the connection if its transport can, and otherwise closes it gracefully. @category combinators */
+/** Aborts the connection if its transport can, and otherwise closes it gracefully. */
 export const cut = (connection: Connection): Effect.Effect<void> =>
   connection.cut ?? connection.close
 
@@ -315,8 +311,6 @@ export const notLoopbackError = (address: Address.Address): ListenFailed =>
 /**
  * Gets the `Transport` service. If a JavaScript program did not provide one, dies with a message that
  * names `component` and the missing layer.
- *
- * @category getters
  */
 export const transportOf = (
   component: string

@@ -38,8 +38,6 @@ import * as Wire from "./Wire.ts"
  * The request will get no reply: the connection closed, or the node stopped responding and the request was
  * abandoned for a retry. If `started` is false, the request was never sent and is safe to send to another
  * node.
- *
- * @category errors
  */
 export class RequestLost extends Schema.TaggedError<RequestLost>()("RequestLost", {
   node: Schema.String,
@@ -50,7 +48,7 @@ export class RequestLost extends Schema.TaggedError<RequestLost>()("RequestLost"
   }
 }
 
-/** A node's reply. `head.outcome` determines what `body` contains. @category models */
+/** A node's reply. `head.outcome` determines what `body` contains. */
 export interface Reply {
   readonly head: Wire.ReplyHead
   readonly body: Uint8Array
@@ -59,8 +57,6 @@ export interface Reply {
 /**
  * A request with its callbacks. Unless the request is cancelled first, the connection calls either `onReply`
  * or `onLost`, once. A streaming call differs: see `onOpen`.
- *
- * @category models
  */
 export interface Request {
   readonly body: Uint8Array
@@ -84,7 +80,6 @@ export interface Request {
   readonly onOpen?: ((stream: OpenStream) => void) | undefined
 }
 
-/** @category models */
 export interface OpenStream {
   readonly node: NodeId
   readonly duplex: Duplex<unknown>
@@ -93,7 +88,6 @@ export interface OpenStream {
   readonly cancel: () => void
 }
 
-/** @category models */
 export interface ClientConnection {
   /** The id that the node sent in the handshake. */
   readonly node: NodeId
@@ -122,7 +116,7 @@ export interface ClientConnection {
   readonly closed: Effect.Effect<void>
 }
 
-/** Why a node could not be reached. @category errors */
+/** Why a node could not be reached. */
 export type OpenError =
   | DialFailed
   | Handshake.HandshakeFailed
@@ -136,8 +130,6 @@ export type OpenError =
  *
  * Only nodes set `hello.node`. `onReport` receives the reports that the remote node sends about itself and
  * other nodes. `onHeartbeat` receives the remote node's heartbeats.
- *
- * @category constructors
  */
 export const open = Effect.fnUntraced(function* (
   address: Address,
@@ -176,8 +168,6 @@ export const open = Effect.fnUntraced(function* (
 /**
  * Like `open`, but over an existing connection to the peer `name`. Peers are less trusted than nodes: a reply
  * larger than `replyMaxBytes` closes the connection.
- *
- * @category constructors
  */
 export const openToPeer = (connection: Connection, name: string, replyMaxBytes: number) =>
   Effect.flatMap(Handshake.exchange(connection, {}), (negotiated) =>
@@ -331,11 +321,7 @@ const make = (
 
 const noBytes = new Uint8Array()
 
-/**
- * Sends one request and waits for its reply.
- *
- * @category combinators
- */
+/** Sends one request and waits for its reply. */
 export const sendRequest = (
   connection: ClientConnection,
   request: {

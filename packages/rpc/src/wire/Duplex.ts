@@ -23,20 +23,19 @@ import { type Connection, offer } from "../transport/Transport.ts"
 import * as Window from "./pure/Window.ts"
 import * as Wire from "./Wire.ts"
 
-/** Encodes up to `itemsMax` items as one batch. @category models */
+/** Encodes up to `itemsMax` items as one batch. */
 export interface Encoder<E> {
   readonly itemsMax: number
   readonly encode: (items: ReadonlyArray<unknown>) => Effect.Effect<Uint8Array, E>
 }
 
-/** @category models */
 export interface Decoder<E> {
   readonly decode: (batch: Uint8Array) => Effect.Effect<ReadonlyArray<unknown>, E>
   /** Called when the reader has processed all decoded items. */
   readonly release?: () => void
 }
 
-/** Adapts an item codec so that each batch holds one item. @category constructors */
+/** Adapts an item codec so that each batch holds one item. */
 export const unbatched = <E, E2>(codec: {
   readonly encode: (item: unknown) => Effect.Effect<Uint8Array, E>
   readonly decode: (bytes: Uint8Array) => Effect.Effect<unknown, E2>
@@ -51,7 +50,7 @@ interface Batch extends Window.Amount {
   readonly body: Uint8Array
 }
 
-/** `E` is the error type of the incoming stream. @category models */
+/** `E` is the error type of the incoming stream. */
 export class Duplex<E = never> {
   readonly #connection: Connection
   readonly #requestId: number

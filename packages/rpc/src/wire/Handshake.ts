@@ -28,7 +28,6 @@ const ConnectionLimits = Schema.Struct({
   requests: Schema.Number.check(Schema.isGreaterThan(0)),
   bytes: Schema.Number.check(Schema.isGreaterThan(0))
 })
-/** @category models */
 export type ConnectionLimits = typeof ConnectionLimits.Type
 
 /** Assumed if a hello has no `limits`, as that of a client. */
@@ -49,8 +48,6 @@ const defaultLimits: ConnectionLimits = { requests: 256, bytes: 64 * 1024 * 1024
  *   to the other peer.
  * - `operator`: the sender is a tool of the operator. The node believes it only from a holder of the cloud key.
  * - `client`: the name of the client key that the sender stands for. Only a node without a key believes it.
- *
- * @category schemas
  */
 export const Hello = Schema.Struct({
   distri: Schema.Literal(1),
@@ -65,14 +62,9 @@ export const Hello = Schema.Struct({
   operator: Schema.optionalKey(Schema.Boolean),
   client: Schema.optionalKey(Schema.String)
 })
-/** @category models */
 export type Hello = typeof Hello.Type
 
-/**
- * The other side sent an invalid hello, or no hello within 5 seconds.
- *
- * @category errors
- */
+/** The other side sent an invalid hello, or no hello within 5 seconds. */
 export class HandshakeFailed extends Schema.TaggedError<HandshakeFailed>()("HandshakeFailed", {
   remote: Schema.String,
   issue: Schema.String
@@ -91,14 +83,11 @@ const Rejection = Schema.Struct({
   name: Schema.optionalKey(Schema.String),
   passes: Schema.optionalKey(Schema.Boolean)
 })
-/** @category models */
 export type Rejection = typeof Rejection.Type
 
 /**
  * The node rejected the connection because of this process's name or key, or because the node has reached its
  * connection limit.
- *
- * @category errors
  */
 export class HelloRefused extends Schema.TaggedError<HelloRefused>()("HelloRefused", {
   remote: Schema.String,
@@ -124,11 +113,7 @@ const decode = Schema.decodeEffect(FirstFrame)
 const send = (connection: Connection, value: typeof FirstFrame.Type) =>
   connection.send(new TextEncoder().encode(encode(value)))
 
-/**
- * Sends a rejection instead of a hello.
- *
- * @category combinators
- */
+/** Sends a rejection instead of a hello. */
 export const reject = (connection: Connection, why: Rejection): Effect.Effect<void> => {
   const refused = new VersionMismatch({
     what: "access",
@@ -141,8 +126,6 @@ export const reject = (connection: Connection, why: Rejection): Effect.Effect<vo
 /**
  * The result of a handshake: the other side's hello and `limits`, and the
  * `earlyFrames` that arrived together with the hello.
- *
- * @category models
  */
 export interface Negotiated {
   readonly remoteHello: Hello

@@ -82,8 +82,6 @@ export interface RequestHead extends Claims {
  * A node's load at the time of a reply: running and queued requests, the mean handler time of the requested
  * service (0 if unknown), and the node's log id and database version. Versions from different logs are not
  * comparable. A cloud that restarts from scratch has a new log.
- *
- * @category schemas
  */
 export const LoadHead = Schema.Struct({
   inFlight: NonNegative,
@@ -92,7 +90,6 @@ export const LoadHead = Schema.Struct({
   log: Schema.String,
   version: NonNegative
 })
-/** @category models */
 export type LoadHead = typeof LoadHead.Type
 
 /**

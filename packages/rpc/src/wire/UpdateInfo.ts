@@ -16,20 +16,11 @@
 import { memoize } from "effect/Function"
 import * as Schema from "effect/Schema"
 
-/**
- * A node's role in the replicated log. A `replica` copies the log but is not a Raft member.
- *
- * @category models
- */
+/** A node's role in the replicated log. A `replica` copies the log but is not a Raft member. */
 export const LogRole = Schema.Literals(["leader", "voter", "learner", "replica"])
-/** @category models */
 export type LogRole = typeof LogRole.Type
 
-/**
- * How large a report may be, as JSON.
- *
- * @category configuration
- */
+/** How large a report may be, as JSON. */
 export const reportMaxBytes = 65_536
 
 const collectionsMax = 1_000
@@ -100,8 +91,6 @@ export type LoadInfo = typeof LoadInfo.Type
 /**
  * A service the node offers. `meanMs`: mean time of its handler; 0 before the first call. `fingerprint`:
  * a hash of its schemas. `repeat`: whether a call may be retried (`Repeat` in `Access.ts`).
- *
- * @category schemas
  */
 export const ServiceInfo = Schema.Struct({
   name: Name,
@@ -109,7 +98,6 @@ export const ServiceInfo = Schema.Struct({
   repeat: Schema.Literals(["read", "pure", "keyed", "once"]),
   meanMs: Amount
 })
-/** @category models */
 export type ServiceInfo = typeof ServiceInfo.Type
 
 /**
@@ -126,7 +114,7 @@ export const CollectionInfo = Schema.Struct({
 /** @category models */
 export type CollectionInfo = typeof CollectionInfo.Type
 
-/** Whether a report lists the service. A node that has just started lists none. @category predicates */
+/** Whether a report lists the service. A node that has just started lists none. */
 export const offers = (
   { services }: Pick<UpdateInfo, "services">,
   { _tag }: { readonly _tag: string }

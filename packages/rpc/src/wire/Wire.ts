@@ -40,7 +40,6 @@ import { binaryCodec } from "./binaryCodec.ts"
 
 export * from "./Head.ts"
 
-/** @category models */
 export type Message =
   | {
       readonly _tag: "Request"
@@ -64,7 +63,6 @@ export type Message =
   | { readonly _tag: "Alive" }
   | StreamMessage
 
-/** @category models */
 export type StreamMessage =
   | {
       readonly _tag: "Items"
@@ -76,11 +74,7 @@ export type StreamMessage =
   | { readonly _tag: "Credit"; readonly id: number; readonly items: number; readonly bytes: number }
   | { readonly _tag: "End"; readonly id: number }
 
-/**
- * The other side violated the protocol. The connection closes.
- *
- * @category errors
- */
+/** The other side violated the protocol. The connection closes. */
 export class MalformedFrame extends Schema.TaggedError<MalformedFrame>()("MalformedFrame", {
   issue: Schema.String
 }) {

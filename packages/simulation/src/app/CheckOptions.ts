@@ -16,7 +16,7 @@ import { type Accepted, verbs } from "./exposures/Exposure.ts"
 import { isRoute } from "./Routes.ts"
 import type { Script } from "./script/Script.ts"
 
-/** Makes one node of the application. @category models */
+/** Makes one node of the application. */
 export type App = (options: CloudNodeOptions) => Layer.Layer<never, unknown, Services>
 
 /** The result of `App.make`, or only the function that makes its node. @category models */
@@ -26,14 +26,12 @@ export const nodeOf = (app: Application): App => (typeof app === "function" ? ap
 
 const isApp = (value: unknown) => typeof nodeOf(Object(value)) === "function"
 
-/** @category models */
 export interface SuccessfulCall<S extends Service.Any> {
   readonly user: { readonly id: string } | undefined
   readonly payload: Service.Payload<S>
   readonly result: Service.Success<S>
 }
 
-/** @category models */
 export interface RecentCall<S extends Service.Any> extends SuccessfulCall<S> {
   /** Reads the documents as they were when the call began. */
   readonly before: <A, E>(read: Effect.Effect<A, E, DbRead>) => Effect.Effect<A, E>
@@ -60,7 +58,7 @@ export type Invariant = (run: {
   ) => Effect.Effect<Option.Option<Service.Success<S>>>
 }) => boolean | void | Steps<Effect.Effect<unknown, unknown, DbRead | Client>, unknown>
 
-/** It may call as one of `users`, with `Me.as`. @category models */
+/** It may call as one of `users`, with `Me.as`. */
 export type SetupAsUsers = (
   users: ReadonlyArray<any>
 ) => Effect.Effect<unknown, unknown, Client | Database>

@@ -1,6 +1,5 @@
 /** Limits on the cost of a simulated run. Beyond one, the run fails with `BudgetExceeded` or `Livelock`. */
 
-/** @category configuration */
 export interface Budget {
   /** How many events (scheduler tasks and timers) the whole run may execute. Default 10,000,000. */
   readonly eventsMax: number

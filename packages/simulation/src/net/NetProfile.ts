@@ -4,7 +4,6 @@
  */
 import type { Random } from "../random/Random.ts"
 
-/** @category models */
 export interface NetProfile {
   /** Packet latency is uniform between `delayMinMs` and `delayMaxMs`. */
   readonly delayMinMs: number

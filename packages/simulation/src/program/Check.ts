@@ -9,11 +9,7 @@ import * as Linearizability from "../checker/Linearizability.ts"
 import type { Model } from "../checker/Model.ts"
 import type { Operation } from "../checker/Operation.ts"
 
-/**
- * A node's state as `Program.digest` summarizes it, or the reason why none is available.
- *
- * @category models
- */
+/** A node's state as `Program.digest` summarizes it, or the reason why none is available. */
 export type Digest = Result.Result<string, string>
 
 /**

@@ -22,8 +22,6 @@ const periodFields = { ...startField, forMs: Milliseconds }
  * - `split`: `nodes` on one side, all others on the other.
  * - `oneWay`: what `nodes` send to others does not arrive; what others send to them does.
  * - `ring`: `nodes` form a ring in list order: among them, only neighbours reach each other.
- *
- * @category schemas
  */
 export const Partition = Schema.Struct({
   kind: Schema.Literal("partition"),
@@ -31,14 +29,11 @@ export const Partition = Schema.Struct({
   shape: Schema.Literals(["split", "oneWay", "ring"]),
   nodes: Schema.NonEmptyArray(MachineName)
 })
-/** @category models */
 export type Partition = typeof Partition.Type
 
 /**
  * Slows one direction of a link: each packet takes up to `extraMs` longer, and `bytesPerSecond` limits the
  * bandwidth.
- *
- * @category schemas
  */
 export const SlowLink = Schema.Struct({
   kind: Schema.Literal("slowLink"),
@@ -48,27 +43,19 @@ export const SlowLink = Schema.Struct({
   extraMs: Milliseconds,
   bytesPerSecond: Schema.optionalKey(Schema.Finite.check(Schema.isGreaterThan(0)))
 })
-/** @category models */
 export type SlowLink = typeof SlowLink.Type
 
-/**
- * Delays packets on every link by up to `extraMs`.
- *
- * @category schemas
- */
+/** Delays packets on every link by up to `extraMs`. */
 export const Storm = Schema.Struct({
   kind: Schema.Literal("storm"),
   ...periodFields,
   extraMs: Milliseconds
 })
-/** @category models */
 export type Storm = typeof Storm.Type
 
 /**
  * Resets all connections between two machines, truncating data in flight at a random byte. With `isHalf`,
  * only `from` sees the reset; `to` notices only if it sends.
- *
- * @category schemas
  */
 export const Reset = Schema.Struct({
   kind: Schema.Literal("reset"),
@@ -77,7 +64,6 @@ export const Reset = Schema.Struct({
   to: MachineName,
   isHalf: Schema.Boolean
 })
-/** @category models */
 export type Reset = typeof Reset.Type
 
 /**
@@ -86,8 +72,6 @@ export type Reset = typeof Reset.Type
  *
  * - `isSilent`: the machine loses power too, so its connections hang instead of being closed.
  * - `losesDisk`: the node restarts with an empty disk.
- *
- * @category schemas
  */
 export const Crash = Schema.Struct({
   kind: Schema.Literal("crash"),
@@ -98,21 +82,15 @@ export const Crash = Schema.Struct({
   isSilent: Schema.Boolean,
   losesDisk: Schema.Boolean
 })
-/** @category models */
 export type Crash = typeof Crash.Type
 
-/**
- * Shuts the process down gracefully, as SIGTERM does, and restarts it `downMs` later.
- *
- * @category schemas
- */
+/** Shuts the process down gracefully, as SIGTERM does, and restarts it `downMs` later. */
 export const Restart = Schema.Struct({
   kind: Schema.Literal("restart"),
   ...terminationFields,
   node: MachineName,
   downMs: Milliseconds
 })
-/** @category models */
 export type Restart = typeof Restart.Type
 
 /**
@@ -121,8 +99,6 @@ export type Restart = typeof Restart.Type
  * down or stopping, or a target address is in use, the fault is skipped.
  *
  * - `isKilled`: the machines lose power. Otherwise the nodes shut down gracefully.
- *
- * @category schemas
  */
 export const Move = Schema.Struct({
   kind: Schema.Literal("move"),
@@ -132,55 +108,39 @@ export const Move = Schema.Struct({
   downMs: Milliseconds,
   isKilled: Schema.Boolean
 })
-/** @category models */
 export type Move = typeof Move.Type
 
-/**
- * Suspends the process, as SIGSTOP does.
- *
- * @category schemas
- */
+/** Suspends the process, as SIGSTOP does. */
 export const Pause = Schema.Struct({
   kind: Schema.Literal("pause"),
   ...periodFields,
   node: MachineName
 })
-/** @category models */
 export type Pause = typeof Pause.Type
 
-/**
- * Shifts the wall clock of a machine permanently.
- *
- * @category schemas
- */
+/** Shifts the wall clock of a machine permanently. */
 export const ClockJump = Schema.Struct({
   kind: Schema.Literal("clockJump"),
   ...startField,
   node: MachineName,
   byMs: Schema.Finite
 })
-/** @category models */
 export type ClockJump = typeof ClockJump.Type
 
 /**
  * Fills the disk of a node: its files cannot grow, except into the space that it frees itself. A node that
  * fails to start meanwhile is started again every second, as by a supervisor. Needs `hardware: Sim.disks`.
- *
- * @category schemas
  */
 export const FullDisk = Schema.Struct({
   kind: Schema.Literal("fullDisk"),
   ...periodFields,
   node: MachineName
 })
-/** @category models */
 export type FullDisk = typeof FullDisk.Type
 
 /**
  * Slows the name lookups of a machine: each of its dials waits `extraMs` before it sends anything. The wait
  * counts towards the dial's timeout. Open connections are not affected.
- *
- * @category schemas
  */
 export const SlowLookups = Schema.Struct({
   kind: Schema.Literal("slowLookups"),
@@ -188,7 +148,6 @@ export const SlowLookups = Schema.Struct({
   node: MachineName,
   extraMs: Milliseconds
 })
-/** @category models */
 export type SlowLookups = typeof SlowLookups.Type
 
 /** @category schemas */

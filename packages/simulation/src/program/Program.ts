@@ -80,7 +80,6 @@ export interface Hardware<Extra> {
   readonly setFull?: (isFull: boolean) => void
 }
 
-/** @category models */
 export interface Program<in out Input, in out Output, Extra = never> {
   /** The layer of a node, which runs until it is stopped or crashed. If the layer fails, the run fails. */
   readonly node: (node: SimNode) => Layer.Layer<never, unknown, Services | Extra>

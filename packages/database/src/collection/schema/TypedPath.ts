@@ -14,11 +14,7 @@ type Leaf = null | undefined | boolean | number | string | Date | Uint8Array
 /** `Decrement[N]` is `N - 1`. */
 type Decrement = [never, 0, 1, 2, 3]
 
-/**
- * The union of all paths in `E` that have up to `Depth` segments.
- *
- * @category models
- */
+/** The union of all paths in `E` that have up to `Depth` segments. */
 export type FieldPath<E, Depth extends number = 4> = Depth extends 0
   ? never
   : E extends Leaf
@@ -31,49 +27,29 @@ export type FieldPath<E, Depth extends number = 4> = Depth extends 0
             [K in keyof E & string]-?: K | `${K}.${FieldPath<E[K], Decrement[Depth]>}`
           }[keyof E & string]
 
-/**
- * The type of the value at path `P`. Includes `undefined` if the field is optional.
- *
- * @category models
- */
+/** The type of the value at path `P`. Includes `undefined` if the field is optional. */
 export type FieldValue<E, P extends string> = E extends Leaf
   ? never
   : P extends `${infer Name}.${infer Rest}`
     ? FieldValue<Child<E, Name>, Rest>
     : Child<E, P>
 
-/**
- * The paths of fields of type `T`, whether required or optional.
- *
- * @category models
- */
+/** The paths of fields of type `T`, whether required or optional. */
 export type PathTo<E, T> = {
   [P in FieldPath<E>]: [FieldValue<E, P>] extends [T | undefined] ? P : never
 }[FieldPath<E>]
 
-/**
- * The paths of optional fields.
- *
- * @category models
- */
+/** The paths of optional fields. */
 export type OptionalPath<E> = {
   [P in FieldPath<E>]: undefined extends FieldValue<E, P> ? P : never
 }[FieldPath<E>]
 
-/**
- * The argument of the update operator `set`: new values, by path. Every path is optional.
- *
- * @category models
- */
+/** The argument of the update operator `set`: new values, by path. Every path is optional. */
 export type SetOf<E> = ByPath<{
   [P in Exclude<FieldPath<E>, "_id">]: Exclude<FieldValue<E, P>, undefined>
 }>
 
-/**
- * The argument of the update operators `inc` and `mul`: numbers, by path.
- *
- * @category models
- */
+/** The argument of the update operators `inc` and `mul`: numbers, by path. */
 export type IncOf<E> = ByPath<{ [P in PathTo<E, number>]: number }>
 
 /** Makes every path of `Values` optional. */

@@ -2,7 +2,6 @@
 import type * as Effect from "effect/Effect"
 import type { Digest } from "../pure/Majority.ts"
 
-/** @category models */
 export interface IntegrityStatus {
   /**
    * - `damaged`: the replica differs from the majority, or from its own checksums. It serves nothing until it is
@@ -17,7 +16,6 @@ export interface IntegrityStatus {
   readonly repairs: number
 }
 
-/** @category models */
 export interface Integrity {
   readonly status: () => IntegrityStatus
   /** Of the current version and of some earlier ones, the newest first. Empty while the replica does not serve. */

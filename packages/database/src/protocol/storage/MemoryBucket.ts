@@ -8,7 +8,6 @@ import { checkKey, notFound, StorageError } from "./StorageError.ts"
 
 const chunkBytes = 64 * 1024
 
-/** @category models */
 export class MemoryBucket {
   readonly objects = new Map<string, { readonly bytes: Uint8Array; readonly modifiedMs: number }>()
   /** The share of requests, and of replies, that are lost. With 1 the storage is down. */

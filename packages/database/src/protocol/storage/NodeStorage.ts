@@ -7,8 +7,6 @@ import type { StorageError } from "./StorageError.ts"
 /**
  * Refuses to write to a storage that is another cloud's, or not that of the other nodes. For ten minutes after a
  * restore, it also refuses to delete (SO5 to SO7).
- *
- * @category services
  */
 export class NodeStorage extends Context.Service<
   NodeStorage,

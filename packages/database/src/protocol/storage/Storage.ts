@@ -53,12 +53,12 @@ export class Storage extends Context.Service<
   )
 }
 
-/** The storage of all nodes in a simulation or a `TestCloud`. @category references */
+/** The storage of all nodes in a simulation or a `TestCloud`. */
 export const StandIn = Context.Reference<MemoryBucket | undefined>("@distri/core/storage/StandIn", {
   defaultValue: () => undefined
 })
 
-/** Keeps a test of a program away from the program's real storage (SO4). @category constructors */
+/** Keeps a test of a program away from the program's real storage (SO4). */
 export const unlessSimulated = (
   make: Effect.Effect<Storage["Service"], never, Scope.Scope>
 ): Effect.Effect<Storage["Service"], never, Scope.Scope> =>

@@ -10,7 +10,6 @@ import type { Message } from "@distri/raft/Message"
 import { decodeMessage, encodeMessage } from "@distri/raft/wire/MessageCodec"
 import { Slab } from "@distri/raft/wire/Slab"
 
-/** @category models */
 export interface Frame {
   /** The log id. */
   readonly log: string

@@ -3,7 +3,6 @@
  * so that a node that lags behind does not serve the client older data (DB10).
  */
 
-/** @category models */
 export interface SeenVersion {
   /** The id of the replicated log that `version` belongs to. A cloud that lost its data starts a new log. */
   readonly log: string
@@ -13,7 +12,6 @@ export interface SeenVersion {
   readonly switchedAtMs: number
 }
 
-/** @category constructors */
 export const initial: SeenVersion = { log: "", version: 0, previousLog: "", switchedAtMs: 0 }
 
 /**
@@ -22,8 +20,6 @@ export const initial: SeenVersion = { log: "", version: 0, previousLog: "", swit
  * Versions of different logs are not comparable, so the client switches to the log of the latest reply. But a
  * node that is still on the previous log must not switch the client back, so replies from that log are
  * ignored for a minute.
- *
- * @category combinators
  */
 export const update = (
   seen: SeenVersion,

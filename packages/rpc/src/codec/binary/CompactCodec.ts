@@ -31,8 +31,6 @@ import { toBinaryCodec } from "../../base/effectInternals.ts"
  * Encodes and decodes the values of one schema. If the schema's transformations are synchronous, both
  * effects are usually an `Exit` already, which a caller can take without a fiber. `E` is the error of
  * `decode`.
- *
- * @category models
  */
 export interface Codec<E = Schema.SchemaError> {
   /** The result may be a view of a larger buffer. Copy it to keep it for long. */
@@ -49,11 +47,7 @@ export const ZeroCopyBytes = Schema.Uint8Array.annotate({ zeroCopy: true })
 
 type UntypedCodec<Encoded> = Schema.Codec<unknown, Encoded>
 
-/**
- * The default mode of Effect's `SchemaBinary`. It sorts the keys of records.
- *
- * @category constructors
- */
+/** The default mode of Effect's `SchemaBinary`. It sorts the keys of records. */
 export const schemaBinary = (schema: Schema.Top): Codec =>
   withValueChecks(schema, measuredBinary(unshared(schema)))
 
@@ -102,8 +96,6 @@ export const withValueChecks = <E>(
  * Supports numbers, strings, booleans, `Uint8Array`, `Void`, literals, structs, records with string keys,
  * arrays, tuples, and unions that are discriminated by type or by one literal property. Also supports classes
  * and other transformations whose encoded side consists of these.
- *
- * @category constructors
  */
 export const compact = (schema: Schema.Top): Codec | undefined => compactWith(schema, structLayout)
 

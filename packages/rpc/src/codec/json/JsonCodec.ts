@@ -16,11 +16,7 @@ import { unshared } from "../values/unshared.ts"
 import * as ValueLimits from "../values/ValueLimits.ts"
 import { withVectorLists } from "./vectorLists.ts"
 
-/**
- * Converts between raw bytes and the payload and result of one service.
- *
- * @category models
- */
+/** Converts between raw bytes and the payload and result of one service. */
 export interface BytesCodec<Payload, Success> {
   /** Fails with a message that explains what is wrong with `data` or `params`. */
   readonly decode: (
@@ -34,11 +30,7 @@ export interface BytesCodec<Payload, Success> {
 // eslint-disable-next-line typescript/no-explicit-any -- erased on purpose: the server holds services of every type
 export type AnyBytesCodec = BytesCodec<any, any>
 
-/**
- * The default codec: raw bytes for a `Uint8Array` schema, no bytes for `Void`, and JSON otherwise.
- *
- * @category constructors
- */
+/** The default codec: raw bytes for a `Uint8Array` schema, no bytes for `Void`, and JSON otherwise. */
 export const fromSchemas = (payload: Schema.Top, success: Schema.Top): AnyBytesCodec => ({
   decode: makeDecoder(payload),
   encode: makeEncoder(success)
@@ -124,7 +116,6 @@ const rejectIfRounded = (text: string, json: unknown): Effect.Effect<unknown, st
 export const jsonOf = (text: string): Effect.Effect<unknown, string> =>
   Effect.flatMap(parseAllowingRounding(text), (json) => rejectIfRounded(text, json))
 
-/** @category models */
 export interface JsonInput {
   readonly data: Uint8Array
   /** Fields that replace those of the object in `data`, such as the parameters of a URL. */
@@ -133,10 +124,10 @@ export interface JsonInput {
   readonly errors?: "all" | "first"
 }
 
-/** A further check, after `codec` has decoded `given`. @category models */
+/** A further check, after `codec` has decoded `given`. */
 export type RefusalOf<E> = (codec: Schema.Top, given: unknown, decoded: unknown) => E | undefined
 
-/** `toError` gets a `mismatch` if the data is JSON, and does not fit the schema. @category constructors */
+/** `toError` gets a `mismatch` if the data is JSON, and does not fit the schema. */
 export const jsonDecoder = <E>(
   schema: Schema.Top,
   toError: (message: string, mismatch?: Schema.SchemaError) => E,

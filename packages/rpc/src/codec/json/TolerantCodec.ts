@@ -45,7 +45,7 @@ const Value: Schema.Codec<unknown> = Schema.Union([
   )
 ])
 
-/** `part` is the first segment of the path in errors, such as `payload`. @category constructors */
+/** `part` is the first segment of the path in errors, such as `payload`. */
 export const tolerant = (
   schema: Schema.Top,
   part: string,

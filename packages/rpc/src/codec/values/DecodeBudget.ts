@@ -17,14 +17,13 @@ export const smallBytesMax = 32 * 1024
 export const largeLengthMin = 64 * 1024
 const largeBytesMin = 512 * 1024
 
-/** @category models */
 export interface Budget {
   readonly bytesMax: number
   heldBytes: number
   readonly turns?: { readonly take: Effect.Effect<void>; hasStalled(nowMs: number): boolean }
 }
 
-/** One request's part of a budget. @category models */
+/** One request's part of a budget. */
 export class Lease {
   readonly #budget: Budget
   #bytes = 0

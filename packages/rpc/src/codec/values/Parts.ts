@@ -11,7 +11,6 @@ import * as SchemaAST from "effect/SchemaAST"
 import type * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 
-/** @category models */
 export interface Parts {
   /** The payload without its input stream. */
   readonly payload: Schema.Top
@@ -31,7 +30,7 @@ export interface Parts {
   readonly streamKind: StreamKind | undefined
 }
 
-/** The place of a `Service.file` in a payload. @category models */
+/** The place of a `Service.file` in a payload. */
 export interface FileField {
   /** Undefined if the file is the whole payload. */
   readonly field: string | undefined
@@ -48,10 +47,9 @@ const fileFieldOf = ({ ast }: Schema.Top, field?: string): FileField | undefined
   return typeof bytesMax === "number" && isPlain ? { field, bytesMax } : undefined
 }
 
-/** The directions in which a call streams. These strings are part of the protocol. @category models */
+/** The directions in which a call streams. These strings are part of the protocol. */
 export type StreamKind = "a stream in" | "a stream out" | "a stream in and out"
 
-/** @category constructors */
 export const streamKindOf = (hasInput: boolean, hasOutput: boolean): StreamKind | undefined => {
   if (hasInput) return hasOutput ? "a stream in and out" : "a stream in"
   return hasOutput ? "a stream out" : undefined
@@ -60,13 +58,11 @@ export const streamKindOf = (hasInput: boolean, hasOutput: boolean): StreamKind 
 /**
  * The stream kind as error messages show it. It is also sent on the wire, in a service's schema description
  * (`Shape`).
- *
- * @category getters
  */
 export const describeStreamKind = (streamKind: string | undefined): string =>
   streamKind ?? "no stream"
 
-/** The parts of a service's schemas, computed once per service. @category getters */
+/** The parts of a service's schemas, computed once per service. */
 export const of = memoize((service: Rpc.AnyWithProps): Parts => {
   const parts = { ...requestParts(service.payloadSchema), ...replyParts(service) }
   return { ...parts, streamKind: streamKindOf("input" in parts, "output" in parts) }
@@ -101,11 +97,11 @@ const requestParts = (
   return { payload }
 }
 
-/** The middleware of a service that declares an error. @category getters */
+/** The middleware of a service that declares an error. */
 export const fallibleMiddleware = ({ middlewares }: Rpc.AnyWithProps) =>
   Array.from(middlewares ?? []).filter(({ error }) => error.ast._tag !== "Never")
 
-/** The errors of a service's handler and of its middleware, without those of its stream. @category getters */
+/** The errors of a service's handler and of its middleware, without those of its stream. */
 export const errorWithMiddleware = (service: Rpc.AnyWithProps): Schema.Top => {
   const others = fallibleMiddleware(service).map(({ error }) => error)
   return others.length === 0 ? service.errorSchema : Schema.Union([service.errorSchema, ...others])

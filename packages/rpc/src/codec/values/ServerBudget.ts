@@ -8,7 +8,7 @@ import { memoryBudgets } from "../../base/memoryBudgets.ts"
 import { Load } from "../../base/Load.ts"
 import type { Budget } from "./DecodeBudget.ts"
 
-/** A budget that suits the heap of the process. @category constructors */
+/** A budget that suits the heap of the process. */
 export const make = ({ memory }: Load["Service"]): Budget => ({
   bytesMax: memoryBudgets(memory?.heapBytes).decoded,
   heldBytes: 0,
@@ -18,14 +18,12 @@ export const make = ({ memory }: Load["Service"]): Budget => ({
 /**
  * Gives a server a budget of its own; the default is one for the process. A gateway needs that: in the process
  * of a node, the requests that it forwards would otherwise leave the node no room to decode them.
- *
- * @category references
  */
 export const OwnBudget = Context.Service<Budget>("@distri/core/rpc/codec/DecodeBudget/OwnBudget")
 
 const budgetOfProcess = memoize(make)
 
-/** The budget of the server that runs in `context`. @category accessors */
+/** The budget of the server that runs in `context`. */
 export const budgetIn = (context: Context.Context<never>): Budget => {
   const load = Context.getOrUndefined(context, Load)
   const budget = Context.getOrUndefined(context, OwnBudget) ?? (load && budgetOfProcess(load))
@@ -48,8 +46,6 @@ const monotonicMs = Effect.map(Clock.monotonicTimeNanos, (nanos) => Number(nanos
  *
  * A schema decodes a message in one piece, and the handler often follows at once. So a turn lasts until the
  * event loop runs again. After a long turn, the next one waits for a part of that time.
- *
- * @category models
  */
 export class Turns {
   readonly #turn = Semaphore.makeUnsafe(1)

@@ -13,14 +13,14 @@ import * as SchemaAST from "effect/SchemaAST"
 import { directPartsOf, isSuccessExit, isUntyped } from "./Parts.ts"
 import { builtInName } from "../../base/effectInternals.ts"
 
-/** Levels of objects and arrays. @category configuration */
+/** Levels of objects and arrays. */
 export const depthMax = 500
-/** Decimal digits of a `bigint` or `BigDecimal`: enough for 16,384 bits. @category configuration */
+/** Decimal digits of a `bigint` or `BigDecimal`: enough for 16,384 bits. */
 export const digitsMax = 5000
-/** Places by which the exponent of a `BigDecimal` may move its point. @category configuration */
+/** Places by which the exponent of a `BigDecimal` may move its point. */
 export const scaleMax = 10_000
 
-/** Names the limit that a value exceeds, and the cure. @category models */
+/** Names the limit that a value exceeds, and the cure. */
 export type Excess = string
 
 export const tooDeep: Excess = `it is nested more than ${depthMax} levels deep; send a flat list whose items name their parents`
@@ -31,7 +31,7 @@ export const containerBytes = 64
 export const memberBytes = 16
 export const byteArrayBytes = 192
 
-/** Which limits the values of a schema can reach, so that the others cost nothing. @category models */
+/** Which limits the values of a schema can reach, so that the others cost nothing. */
 export interface Profile {
   /** The schema is recursive, or has a part without a type. */
   readonly canBeDeep: boolean
@@ -53,7 +53,6 @@ export const plainJson: Profile = {
   itemBytes: memberBytes
 }
 
-/** @category getters */
 export const profileOf = memoize((ast: SchemaAST.AST): Profile => {
   const parts = partsIn(ast)
   const items = partsOf(
@@ -143,7 +142,7 @@ const longNumber = new RegExp(`^[\\s+-]*[\\d./]{${2 * digitsMax + 2}}`)
 /** Whether a schema with big numbers must not be given this text, since it might parse it. */
 export const isLongNumber = (text: string) => text.length > digitsMax && longNumber.test(text)
 
-/** Checks a value that is about to be encoded, or has been decoded. @category predicates */
+/** Checks a value that is about to be encoded, or has been decoded. */
 export const excessOf = (value: unknown): Excess | undefined =>
   search(value, 1, undefined, false) || undefined
 
@@ -184,7 +183,7 @@ const search = (
 
 type Convert<A, B, E> = (input: A) => Effect.Effect<B, E>
 
-/** Makes the encoder of `ast` refuse a value past the limits. @category combinators */
+/** Makes the encoder of `ast` refuse a value past the limits. */
 export const checkingInput = <B, E>(
   ast: SchemaAST.AST,
   encode: Convert<unknown, B, E>,
@@ -199,7 +198,7 @@ export const checkingInput = <B, E>(
   }
 }
 
-/** Makes the decoder of `ast` refuse numbers that are short as text, such as `1e999999`. @category combinators */
+/** Makes the decoder of `ast` refuse numbers that are short as text, such as `1e999999`. */
 export const checkingOutput = <A, E>(
   ast: SchemaAST.AST,
   decode: Convert<A, unknown, E>,

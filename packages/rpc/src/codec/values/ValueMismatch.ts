@@ -7,8 +7,6 @@ import * as SchemaIssue from "effect/SchemaIssue"
 /**
  * The reader's schema rejects the value at `path`. `writerType` describes the value that was sent, and
  * `readerType` the expected type.
- *
- * @category errors
  */
 export class ValueMismatch extends Data.TaggedError("ValueMismatch")<{
   readonly path: string

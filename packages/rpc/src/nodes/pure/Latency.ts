@@ -33,11 +33,7 @@ interface Entry {
   rank: number
 }
 
-/**
- * The samples of one service. Opaque to other modules.
- *
- * @category models
- */
+/** The samples of one service. Opaque to other modules. */
 export interface Latencies {
   readonly entries: Map<string, Entry>
   /** The number of samples so far, of all nodes together. */
@@ -47,7 +43,6 @@ export interface Latencies {
   sortedAtMs: number
 }
 
-/** @category constructors */
 export const make = (): Latencies => ({
   entries: new Map(),
   sampleCount: 0,

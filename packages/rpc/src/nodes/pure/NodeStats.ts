@@ -30,8 +30,6 @@ const pruneAfterMs = 600_000
  * - `Failed`: a defect, a timeout or a broken connection.
  * - `Overloaded`: the node shed the request; placement skips it for `retryAfterMs`, at most 30 s.
  * - `Refused`: rejected before it started, or cancelled by the caller. No latency is recorded.
- *
- * @category models
  */
 export type Outcome =
   | { readonly _tag: "Answered" }
@@ -42,8 +40,6 @@ export type Outcome =
 /**
  * The load that a node reports in every reply, and in response to a probe (a request for its load). `meanMs`:
  * the mean handler time of the service, or 0 if unknown.
- *
- * @category models
  */
 export interface LoadReport {
   readonly load: Pick<LoadInfo, "inFlight" | "queued">
@@ -76,14 +72,12 @@ interface ServiceEntry {
   readonly nodes: Map<NodeId, ServiceStats>
 }
 
-/** @category models */
 export interface State {
   readonly loads: Map<NodeId, NodeLoad>
   readonly services: Map<string, ServiceEntry>
   prunedAtMs: number
 }
 
-/** @category constructors */
 export const make = (): State => ({ loads: new Map(), services: new Map(), prunedAtMs: 0 })
 
 /** The statistics of one service at one node. A request looks them up once, at its start. */

@@ -25,8 +25,6 @@ import type { CollectionInfo, NodeId, UpdateInfo } from "../../wire/UpdateInfo.t
 /**
  * A report is stale once its node has been silent for this long. Its load is then ignored, and a report of a
  * lower incarnation may replace it.
- *
- * @category configuration
  */
 export const staleAfterMs = 5_000
 const suspectAfterMs = 3_000
@@ -35,18 +33,12 @@ const forgetAfterMs = 600_000
 /** Bounds the table, because an untrusted sender could invent node names. */
 const nodesMax = 1_024
 
-/**
- * The failure detector's opinion of a node. It affects placement only, never membership of the log.
- *
- * @category models
- */
+/** The failure detector's opinion of a node. It affects placement only, never membership of the log. */
 export type Status = "up" | "suspect" | "down"
 
 /**
  * What is known about one node. `heardAtMs`: the monotonic time of its last heartbeat, or of the report's
  * arrival minus the report's age. `collections`: the newest list that any report of this incarnation carried.
- *
- * @category models
  */
 export interface NodeView {
   readonly info: UpdateInfo
@@ -55,7 +47,6 @@ export interface NodeView {
   readonly heardAtMs: number
 }
 
-/** @category models */
 export type Event =
   | {
       readonly _tag: "Reported"
@@ -79,13 +70,11 @@ interface Entry extends NodeView {
   readonly disconnectedAtMs: number
 }
 
-/** @category models */
 export interface State {
   readonly nowMs: number
   readonly nodes: ReadonlyMap<NodeId, Entry>
 }
 
-/** @category constructors */
 export const initial: State = { nowMs: Number.NEGATIVE_INFINITY, nodes: new Map() }
 
 /**

@@ -13,7 +13,6 @@ const baseEjectionMs = 1_000
 const ejectionMaxMs = 30_000
 const trialTimeoutMs = ejectionMaxMs
 
-/** @category models */
 export interface Outlier {
   consecutiveFailures: number
   /** The number of ejections since the node's last successful request. 0: the node is healthy. */
@@ -24,7 +23,6 @@ export interface Outlier {
   isHalfOpen: boolean
 }
 
-/** @category constructors */
 export const make = (): Outlier => ({
   consecutiveFailures: 0,
   ejections: 0,

@@ -25,10 +25,10 @@ import * as Outlier from "./Outlier.ts"
 const probeThresholdMs = 5
 const probeWaitMaxMs = 20
 
-/** Two distinct candidates. @category models */
+/** Two distinct candidates. */
 export type Pair = readonly [NodeView, NodeView]
 
-/** Why a node was skipped. @category models */
+/** Why a node was skipped. */
 export interface SkippedNode {
   readonly node: NodeId
   readonly why: string
@@ -39,8 +39,6 @@ export interface SkippedNode {
  *   `chooseByScore`.
  * - `None`: `tried` says why each candidate was skipped. `retryAfterMs` is the time until the first
  *   overloaded node may be tried again, if there is such a node.
- *
- * @category models
  */
 export type Choice =
   | { readonly _tag: "Chosen"; readonly node: NodeId }

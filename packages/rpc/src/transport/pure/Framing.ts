@@ -7,17 +7,13 @@
  * cannot make the receiver allocate memory just by announcing a long frame.
  */
 
-/**
- * One outgoing frame: its two parts, `head` (metadata) and `body` (payload), follow each other on the wire.
- *
- * @category models
- */
+/** One outgoing frame: its two parts, `head` (metadata) and `body` (payload), follow each other on the wire. */
 export interface Frame {
   readonly head: Uint8Array
   readonly body: Uint8Array
 }
 
-/** The size of the length prefix. @category constants */
+/** The size of the length prefix. */
 export const prefixBytes = 4
 
 const noBytes = new Uint8Array(0)
@@ -29,11 +25,7 @@ const copyMaxBytes = 8 * 1024
 // whose first 64 KiB have arrived needs only one allocation.
 const growthFactor = 8
 
-/**
- * The size of a frame on the wire, including its length prefix.
- *
- * @category getters
- */
+/** The size of a frame on the wire, including its length prefix. */
 export const encodedBytes = (frame: Frame): number =>
   prefixBytes + frame.head.length + frame.body.length
 
@@ -46,8 +38,6 @@ const loopCopyMaxBytes = 160
 /**
  * Turns frames into the buffers of one vectored socket write: small parts are packed together, large
  * ones are passed on as they are.
- *
- * @category encoding
  */
 export class Encoder {
   private buffers: Array<Uint8Array> = []
@@ -114,8 +104,6 @@ export class Encoder {
 /**
  * The frames that one chunk completed. After an `invalidLength` the stream cannot be decoded further, because
  * the start of the next frame is unknown.
- *
- * @category models
  */
 export interface Decoded {
   readonly frames: Array<Uint8Array>
@@ -143,8 +131,6 @@ const largeFrameBytes = 64 * 1024
  *
  * The decoder asks for the destination of a large frame in `releaseChunk`, or else when the frame's
  * second chunk arrives. By then the receiver has seen all preceding frames.
- *
- * @category decoding
  */
 export class Decoder {
   private readonly frameMaxBytes: number

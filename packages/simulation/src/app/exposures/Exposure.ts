@@ -32,7 +32,7 @@ export interface Exposure {
   readonly example?: string
 }
 
-/** By service and verb. A target is a collection with all its fields, or one field: `staff.name`. @category models */
+/** By service and verb. A target is a collection with all its fields, or one field: `staff.name`. */
 export type Accepted = Readonly<
   Record<string, { readonly [V in Verb]?: ReadonlyArray<string> | undefined }>
 >
