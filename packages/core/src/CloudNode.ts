@@ -55,7 +55,7 @@ import * as Limits from "@distri/features/limits/part"
 import * as Backup from "@distri/features/backup/part"
 import * as Files from "@distri/features/files/part"
 import * as Admin from "@distri/features/admin/part"
-import * as Cascades from "@distri/features/references/part"
+import * as ReferencePart from "@distri/features/references/part"
 import * as Upgrades from "@distri/features/upgrades/part"
 import * as Bounds from "@distri/features/bounds/part"
 import * as Declarations from "@distri/features/declarations/part"
@@ -130,7 +130,7 @@ export class CloudNode extends Context.Service<
     Layer.fresh(Tracing.detach(Layer.unwrap(assemble(group as never, options as never)))) as never
 }
 
-/** All that a node does, in the order in which the parts are built and make it ready. */
+/** The features of a node, in the order in which they are built and make it ready. */
 const partsOf = (setup: NodeSetup, options: CloudNodeOptions, logBytes: number) => [
   BuiltIn.replicaPart(setup),
   BuiltIn.functionsPart(setup),
@@ -141,7 +141,7 @@ const partsOf = (setup: NodeSetup, options: CloudNodeOptions, logBytes: number) 
   Files.part(setup, options),
   DenyLists.part(setup),
   Admin.part(setup, options),
-  Cascades.part(setup),
+  ReferencePart.part(setup),
   Upgrades.part(setup, options.migrateAfter),
   Bounds.part(setup),
   TriggerPart.part(setup, options.voter === false),
@@ -154,8 +154,9 @@ const assemble = Effect.fnUntraced(function* (
   group: RpcGroup.RpcGroup<never>,
   given: CloudNodeOptions
 ) {
+  // Refuses a release of Effect whose internals have changed (OP4).
   checkEffect()
-  const options = Production.place(given)
+  const options = Production.withDataPlace(given)
   const transport = yield* transportOf("a CloudNode")
   // A JavaScript caller may omit `group`, which `servicesIssue` then reports.
   const issue =
@@ -169,7 +170,7 @@ const assemble = Effect.fnUntraced(function* (
   const collections = [options.collections ?? []].flat()
   const libraryCollections = libraries.flatMap((part) => part.collections ?? [])
   const program = { services, collections, libraryCollections, context: outer }
-  const { beforeEmptyStart, placed } = Production.check(given, options, program)
+  const { beforeEmptyStart, dataPlace } = Production.check(given, options, program)
 
   const identity = yield* Foundation.listen(transport, options)
   const { node } = identity
@@ -194,6 +195,7 @@ const assemble = Effect.fnUntraced(function* (
     threads.part,
     ...libraries
   ]
+  // What a client in this process needs, such as that of the handlers.
   const placement = withThreads(node, threads.slotsByService)
   const home = { ...identity, ...access, platform: transport, placement }
 
@@ -202,7 +204,8 @@ const assemble = Effect.fnUntraced(function* (
   const compactAfterBytes = (logBytes * 3) / 8
   const ofDatabase = { ...options.databaseLimits, home: home.address, compactAfterBytes, memory }
   const start = startNode(identity.listener, options, identity.cluster, parts, foundation.onReady)
-  // Each layer is built with those below it. What `provideMerge` adds is also there for the layers on top of the node.
+  // Read upwards: each layer is built with those below it.
+  // What `provideMerge` adds is also there for the layers on top of the node.
   return Layer.effect(CloudNode, start).pipe(
     Layer.provide(
       Layer.provide(serverOf(group, parts, options, access, node), layerForHandlers(home))
@@ -213,11 +216,11 @@ const assemble = Effect.fnUntraced(function* (
     Layer.provideMerge(
       Layer.provide(Database.layer(ofDatabase), NodePart.merge(parts, "database"))
     ),
-    Layer.provide(foundation.log),
+    Layer.provide(foundation.replication),
     Layer.provideMerge(NodeRequests.layer),
     Layer.provide(foundation.connections),
     Layer.provideMerge(Timeshare.layer),
     Layer.provide(Layer.succeedContext(forServer(failures.handler, budgets.bodies, options))),
-    Layer.provideMerge(Layer.succeedContext(Context.merge(failures.sink, placed)))
+    Layer.provideMerge(Layer.succeedContext(Context.merge(failures.sink, dataPlace)))
   )
 })

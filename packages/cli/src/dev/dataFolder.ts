@@ -5,9 +5,6 @@
  * might be no quorum of its voters, so another number starts as a new cloud, from a backup of that folder. Nothing
  * is deleted: folders move to `earlier`. After a crash at any step, `current` names a whole folder.
  */
-import { Backup } from "@distri/core"
-import { backupName } from "@distri/log/storage/DiskStorage"
-import * as Ownership from "@distri/features/backup/pure/Ownership"
 import * as DateTime from "effect/DateTime"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
@@ -15,6 +12,10 @@ import * as Stream from "effect/Stream"
 import { randomBytes } from "node:crypto"
 import * as fs from "node:fs"
 import { basename, join } from "node:path"
+import { Backup } from "@distri/core"
+import { backupName } from "@distri/log/storage/DiskStorage"
+import * as Ownership from "@distri/features/backup/pure/Ownership"
+import { EmptyFolder } from "@distri/features/backup/BackupError"
 import { failCommand, UserError } from "../terminal/Program.ts"
 
 /** What release 0.2.0 used without `--nodes`. It wrote no `current`, and had a database for each number. */
@@ -120,7 +121,7 @@ const readNewest = Effect.fnUntraced(function* (folders: ReadonlyArray<string>) 
   const opened = results.filter(Result.isSuccess).map(({ success }) => success)
   const failures = results.filter(Result.isFailure).map(({ failure }) => failure)
   // Any one of them may be the only one with the last writes.
-  const unreadable = failures.find((failure) => !(failure instanceof Backup.EmptyFolder))
+  const unreadable = failures.find((failure) => !(failure instanceof EmptyFolder))
   if (unreadable) return yield* Effect.fail(unreadable)
   const [newest] = opened.toSorted((a, b) => b.term - a.term || b.version - a.version)
   if (newest === undefined) {

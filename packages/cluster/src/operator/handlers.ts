@@ -1,4 +1,4 @@
-/** Serves the operator's services (`WorkflowServices.ts` of core), and the metrics. */
+/** Serves the operator's services (`features/admin/services/WorkflowServices.ts`), and the metrics. */
 import { serve } from "@distri/features/admin/services/WorkflowServices"
 import { Database } from "@distri/database/node/Database"
 import * as Effect from "effect/Effect"

@@ -18,13 +18,13 @@ import { DataIsUnplaced, Deployment, placeUnderDev, type UnderDev } from "./opti
 const inMemory = ":memory:"
 
 /** The options with the data folder and engine that the node uses. A JavaScript caller may have passed anything. */
-export const place = (given: CloudNodeOptions & UnderDev): CloudNodeOptions => {
+export const withDataPlace = (given: CloudNodeOptions & UnderDev): CloudNodeOptions => {
   const options = given?.[placeUnderDev]?.(given) ?? given
   return options?.data === inMemory && !options.engine ? { ...options, data: undefined } : options
 }
 
 /**
- * Throws if the node stores data, and was not told where. `placed` is the context for `requireData`, and
+ * Throws if the node stores data, and was not told where. `dataPlace` is the context for `requireData`, and
  * `beforeEmptyStart` the check before a node that uses its storage creates an empty cloud.
  */
 export const check = (
@@ -45,7 +45,7 @@ export const check = (
   if (isUnplaced && (hasStorage || collections.length + libraryCollections.length > 0))
     throw unplaced("collections, files or backups")
   return {
-    placed: Context.make(DataIsUnplaced, isUnplaced),
+    dataPlace: Context.make(DataIsUnplaced, isUnplaced),
     beforeEmptyStart: hasStorage && deployment ? checkStorage(options) : undefined
   }
 }

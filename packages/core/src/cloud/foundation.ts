@@ -43,7 +43,7 @@ export const listen = Effect.fnUntraced(function* (
   return { cluster: ClusterId.make(cluster), node, address, otherSeeds, ...self }
 })
 
-/** `logBytes` is the log's share of the memory. */
+/** `replication` is the log, with what the database asks of the other nodes. `logBytes` is the log's share of the memory. */
 export const make = Effect.fnUntraced(function* (
   { address, cluster, node, otherSeeds }: Identity,
   options: CloudNodeOptions,
@@ -70,5 +70,5 @@ export const make = Effect.fnUntraced(function* (
     Layer.provideMerge(NodeTable.layer),
     Layer.provideMerge(Halt.layer)
   )
-  return { log: layer, connections, onReady: start.finish }
+  return { replication: layer, connections, onReady: start.finish }
 })

@@ -2,7 +2,7 @@
 import { assert, it } from "@effect/vitest"
 import { Effect, Layer, Option, Schema, Stream } from "effect"
 import { onEngines, onPostgres } from "../../../harness/tags.ts"
-import { partsFor } from "@distri/features/triggers/part"
+import { part } from "@distri/features/triggers/part"
 import { References } from "@distri/database/node/references/references"
 import { Triggers } from "@distri/database/node/triggers/triggers"
 import { asSystem, Collection, db, History, StoredFile, User } from "../../src/index.ts"
@@ -42,7 +42,7 @@ const start = (options: object, own = {}, listed = (all: Array<Collection.Any>) 
   })
   const given = { of: Accounts, fields: ["name"], retention: "1 day", ...options }
   const all = listed([Accounts, History.make("changes", given as never)])
-  return partsFor(new Triggers(all, new References(all)), "a")
+  return part({ triggers: new Triggers(all, new References(all)), node: "a" } as never, false)
 }
 
 it.each([

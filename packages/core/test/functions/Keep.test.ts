@@ -3,7 +3,7 @@ import { assert, it } from "@effect/vitest"
 import { Duration, Effect, Schedule, Schema, Stream } from "effect"
 import { long, onEngines, onPostgres } from "../../../harness/tags.ts"
 import { Backlog, groupsMax } from "@distri/features/bounds/pure/Backlog"
-import { partsFor } from "@distri/features/bounds/part"
+import { part } from "@distri/features/bounds/part"
 import { Collection, Database, db } from "../../src/index.ts"
 import { bodyOf, type Cloud, Look, many, Run, test } from "./mutations.ts"
 import { later, untilSwept } from "./referring.ts"
@@ -39,7 +39,7 @@ const Odd = Schema.Struct({
 })
 const odd = (keep: unknown, others = {}) => {
   const definition = Collection.make("odd", { document: Odd, keep: keep as never, ...others })
-  partsFor([definition], "a")
+  part({ collections: [definition], node: "a" } as never)
   return definition
 }
 

@@ -1,8 +1,8 @@
 /**
  * The one place that decides who may use the documents of a collection (AC7 to AC11).
  *
- * Every way to them on a node asks `decide`: `db` in `functions/access/ruled.ts`, a `Database` and a `Client` in
- * `gated.ts`, a gateway by `cloud/GateService.ts`. Programs outside the node have no actor. The option
+ * Every way to them on a node asks `decide`: `db` in `functions/access/rules.ts`, a `Database` and a `Client` in
+ * `gated.ts`, a gateway by `core/cloud/GateService.ts`. Programs outside the node have no actor. The option
  * `database` admits them or not, and the operator always.
  */
 import * as Context from "effect/Context"

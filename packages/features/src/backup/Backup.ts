@@ -53,22 +53,9 @@ import {
   liftBound,
   schedulesCollection
 } from "@distri/database/node/replica/systemCollections"
+import { BackupError, EmptyFolder } from "./BackupError.ts"
 
-/**
- * A backup cannot be read or restored, and nothing was changed. `issue` has the cause and the fix.
- *
- * @category errors
- */
-export class BackupError extends Schema.TaggedError<BackupError>()("BackupError", {
-  issue: Schema.String
-}) {
-  override get message() {
-    return this.issue
-  }
-}
-
-/** The folder holds no data of a node, as opposed to damaged data. @internal */
-export class EmptyFolder extends BackupError {}
+export { BackupError } from "./BackupError.ts"
 
 type Definition = Omit<typeof CreateCollection.Type, "_tag" | "collection">
 

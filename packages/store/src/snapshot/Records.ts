@@ -34,7 +34,7 @@ export const format = 1
 export interface Header {
   /** Identifies the cloud. */
   readonly cluster: string
-  /** `term` and `members` are part of the format, but `core` always writes 0 and an empty list. */
+  /** `term` and `members` are part of the format, but a node always writes 0 and an empty list. */
   readonly term: number
   readonly members: ReadonlyArray<string>
 }
