@@ -1,6 +1,6 @@
 import { assert, it } from "@effect/vitest"
 import { Deployment } from "@distri/core/cloud/options/Deployment"
-import { place } from "@distri/core/cloud/Production"
+import { withDataPlace } from "@distri/core/cloud/Production"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Logger from "effect/Logger"
@@ -91,7 +91,7 @@ it.effect("[PG36] under `distri dev`, a node uses no engine but that of DISTRI_D
     const own = Layer.effectDiscard(Effect.void) as never
     const placeOf = (variables: Record<string, string>, options = {}) =>
       on({ DISTRI_UNDER_DEV: "1", DISTRI_DATA: "dev", ...variables })(Settings.readForNode).pipe(
-        Effect.map((settings) => place({ ...settings, ...options })),
+        Effect.map((settings) => withDataPlace({ ...settings, ...options })),
         Effect.tap((placed) => Effect.sync(() => assert.isUndefined(optionsIssue(placed)))),
         Effect.map(({ data, engine }) => [data, engine === own ? "own" : engine && "dev"]),
         Effect.provide(Logger.layer([]))

@@ -43,6 +43,7 @@ const start = (options: object, own = {}, listed = (all: Array<Collection.Any>) 
   const given = { of: Accounts, fields: ["name"], retention: "1 day", ...options }
   const all = listed([Accounts, History.make("changes", given as never)])
   return part({ triggers: new Triggers(all, new References(all)), node: "a" } as never, false)
+    .services!
 }
 
 it.each([

@@ -48,6 +48,9 @@ export const exposed = Effect.fnUntraced(function* (
   let own: any
   const expose = Layer.effectDiscard(service.useSync((it: unknown) => (own = it)))
   yield* stop
-  yield* Effect.provide(cloud.start(port, options), NodePart.layer("expose", { handlers: expose }))
+  yield* Effect.provide(
+    cloud.start(port, options),
+    NodePart.layer("expose", { handlers: expose as never })
+  )
   return own
 })

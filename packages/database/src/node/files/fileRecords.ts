@@ -12,7 +12,7 @@
 import * as Context from "effect/Context"
 import * as Schema from "effect/Schema"
 import type { Operation, UpdateDocument } from "@distri/store/command/Command"
-import { operatorsWith } from "@distri/store/update/operatorTraits"
+import { storingOperators } from "@distri/store/update/operatorTraits"
 import { keyDigest } from "@distri/rpc/base/keyDigest"
 import * as Collection from "../../collection/Collection.ts"
 import { pickDefined } from "../../protocol/pickDefined.ts"
@@ -116,7 +116,7 @@ export const referencesIn = (value: unknown, found: Array<Reference> = []): Arra
 export const filesHeldIn = (value: unknown): Set<string> =>
   new Set(referencesIn(value).flatMap(({ fileId, size }) => (size === undefined ? [] : fileId)))
 
-const storing = operatorsWith("storesOperand")
+const storing = storingOperators
 
 /** The references that an operation may put into a document of the application. */
 export const writtenBy = (operation: Operation): ReadonlyArray<Reference> => {

@@ -6,7 +6,7 @@
  * and each such retry after the first draws on the budget (CL14, CL15). If two nodes were lost while handling
  * a call, no third node is tried: the handler may be crashing them. See `initial` for the one exception.
  *
- * The caller supplies the time, the random number and the budget.
+ * The caller classifies the failure (`fromRefusal` in `attempts.ts`), and supplies the time, the random number and the budget.
  */
 import type { NodeId } from "../../wire/UpdateInfo.ts"
 import type { Repeat } from "../../request/Access.ts"
