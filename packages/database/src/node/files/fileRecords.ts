@@ -116,8 +116,6 @@ export const referencesIn = (value: unknown, found: Array<Reference> = []): Arra
 export const filesHeldIn = (value: unknown): Set<string> =>
   new Set(referencesIn(value).flatMap(({ fileId, size }) => (size === undefined ? [] : fileId)))
 
-const storing = storingOperators
-
 /** The references that an operation may put into a document of the application. */
 export const writtenBy = (operation: Operation): ReadonlyArray<Reference> => {
   if (operation._tag === "Batch") return operation.operations.flatMap(writtenBy)
@@ -125,7 +123,7 @@ export const writtenBy = (operation: Operation): ReadonlyArray<Reference> => {
   if (operation._tag === "AddDocument") return referencesIn(operation.document)
   if (operation._tag !== "UpdateDocument" && operation._tag !== "UpdateDocuments") return []
   const found = referencesIn(operation.replace)
-  for (const name of storing) referencesIn(operation[name], found)
+  for (const name of storingOperators) referencesIn(operation[name], found)
   const seed = operation.upsert && ("filter" in operation ? operation.filter : operation.id)
   return referencesIn(seed, found)
 }
