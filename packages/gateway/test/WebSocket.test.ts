@@ -258,6 +258,24 @@ test("guards, writes by filter and transactions work through the WebSocket", fun
   assert.strictEqual(Option.getOrThrow(yield* notes.get(id)).document.stars, 4)
 })
 
+test("[DB88] a page's transaction is refused while a unique index is missing", function* () {
+  const document = Schema.Struct({ _id: Schema.String, slug: Schema.String })
+  const indexes = [{ name: "slug", keys: ["slug"], unique: true }] as const
+  const [Plain, Unique] = [
+    Collection.make("slugs", { document }),
+    Collection.make("slugs", { document, indexes })
+  ]
+  const { client, connect } = yield* start({ collections: [Unique] })
+  yield* client.collection(Plain).create
+  const { transaction } = yield* connect()
+  const adding = transaction(function* (tx) {
+    yield* tx.collection(Plain).count()
+    yield* tx.collection(Plain).add({ slug: "a" })
+  })
+  assert.include(yield* failureOf(adding), "unique")
+  assert.strictEqual(yield* client.collection(Plain).count(), 0)
+})
+
 test("[GW1] a login that is refused with status 403 fails as NotAuthorized", function* () {
   const refusal = new Problem(403, "verify your address")
   const { connect } = yield* start({ authenticate: () => Effect.fail(refusal) as never })

@@ -1,4 +1,4 @@
-/** The options of a call, and their checks (OP1). */
+/** The options of a call. */
 import type * as Duration from "effect/Duration"
 import type * as Schema from "effect/Schema"
 import type * as Address from "../transport/Address.ts"

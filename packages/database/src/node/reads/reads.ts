@@ -245,8 +245,7 @@ type ReadResult = Reader.PageRead | Count.Counted | Count.Explanation
 const isReadResult = <A extends ReadResult>(result: A | ReadRefused): result is A =>
   result._tag === "Page" || result._tag === "Counted" || result._tag === "Explanation"
 
-// Serves reads by id. `reads.ts` describes them.
-
+/** Serves reads by id. */
 const makeLookups = ({ stateFor, stateNow }: ReadConsistency.ReadConsistency) => {
   // Hot path: a read that need not wait does the lookup synchronously.
   const getNow = (collection: string, id: string, options: ReadOptions, request: Request) => {

@@ -269,7 +269,7 @@ const explainsCurrent = (trial: Trial, value: Value | undefined) => {
   return compared.every((path) => agreeAt(result, current, path))
 }
 
-// Finds the earlier versions of a document, on which `rowForms.ts` tries the rows of an import.
+// Finds the earlier versions of a document, on which the rows of an import are tried.
 //
 // An upgrade has no inverse. So unless the document is still outdated, a version is a mock: it matches the earlier
 // schema, but takes its values from the current document and from generated samples.
