@@ -21,7 +21,7 @@ export interface Embeddings {
 export const load = (): Embeddings => {
   const folder = process.env["BENCH_VECTORS"] ?? ""
   if (!existsSync(join(folder, fileName)))
-    throw new Error("skipped, BENCH_VECTORS must name the folder that embed.ts has filled")
+    throw new Error("skipped, BENCH_VECTORS must name the folder that vectors/embed.ts has filled")
   const { buffer, byteOffset, length } = readFileSync(join(folder, fileName))
   const all = new Float32Array(buffer, byteOffset, length / 4)
   const vectorOf = (n: number) => all.subarray(n * dimensions, (n + 1) * dimensions)

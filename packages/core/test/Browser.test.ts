@@ -14,7 +14,7 @@ it.live("[SE14] a bundler for the browser accepts core, and finds nothing of Nod
         build: {
           write: false,
           minify: false,
-          lib: { entry: "../../../core/src/index.ts", formats: ["es"] },
+          lib: { entry: "../src/index.ts", formats: ["es"] },
           rolldownOptions: { onwarn: ({ message }) => void warnings.push(message) }
         }
       })
@@ -25,7 +25,7 @@ it.live("[SE14] a bundler for the browser accepts core, and finds nothing of Nod
     const imports = chunks.flatMap((chunk) => [...chunk.imports, ...chunk.dynamicImports])
     const modules = chunks.flatMap((chunk) => Object.keys(chunk.modules))
     assert.deepStrictEqual(imports, [])
-    assert.isTrue(modules.some((module) => module.endsWith("core/Client.ts")))
+    assert.isTrue(modules.some((module) => module.endsWith("core/src/Client.ts")))
     // Where a bundler meets a module of Node.js, it puts a stand-in that breaks when it is used.
     assert.deepStrictEqual(
       modules.filter((module) => module.includes("browser-external")),
