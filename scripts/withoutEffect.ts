@@ -19,7 +19,7 @@ import { connect } from "distri/promises"
 import assert from "node:assert/strict"
 import { Blank, Count, Me, Notes, Write } from "./api.ts"
 
-await using cloud = await connect()
+await using cloud = await connect({ operator: true })
 const ada = cloud.as(Me, { id: "ada" })
 await assert.rejects(ada.call(Write, ""), Blank)
 for await (const { value } of cloud.live(Count))
@@ -78,7 +78,8 @@ const write = Write.toLayer(function* (text) {
   if (text === "") return yield* new Blank()
   yield* db(Notes).add({ _id: (yield* Me).id, text })
 })
-const Node = CloudNode.layer(RpcGroup.make(Write, Count), { listen: "127.0.0.1:0" }).pipe(
+const options = { listen: "127.0.0.1:0", data: ":memory:", collections: [Notes] }
+const Node = CloudNode.layer(RpcGroup.make(Write, Count), options).pipe(
   Layer.provide([write, Count.toLayer(() => db(Notes).count()), DistriNode.layer])
 )
 const runAll = async (DISTRI_NODES: string) => {

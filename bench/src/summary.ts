@@ -129,6 +129,8 @@ const linesByMetric = (benchmark: Benchmark, results: ReadonlyArray<Result>) => 
 }
 
 const formatNumber = (value: number): string => {
+  // A short run may have no sample of a figure.
+  if (!Number.isFinite(value)) return "-"
   if (value >= 10_000) return `${(value / 1000).toFixed(1)}k`
   if (Number.isInteger(value)) return String(value)
   return value >= 100 ? value.toFixed(0) : value.toPrecision(3)
