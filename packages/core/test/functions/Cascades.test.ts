@@ -294,6 +294,38 @@ test("[RF9] nor does a parent whose children came first", function* (cloud) {
   assert.equal(yield* storedIds(cloud, "comments"), "cb")
 })
 
+test("[RF9] nor does a mutation's parent whose children came first, in a cloud without notices", function* (cloud) {
+  yield* fill(cloud)
+  yield* run(cloud, tickets.delete("ta"))
+  yield* addUnchecked(cloud, "comments", { _id: "early", ticket: "ta" })
+  const overtake = yield* once(comesAndGoes(cloud) as never)
+  assert.include(yield* run(cloud, inOrder(tickets.add(ticket), overtake)), "still being deleted")
+  yield* becomes(cloud, "comments", "cb")
+})
+
+test("[RF9] nor does a bulk load, after a delete that no node has foreseen", function* (cloud) {
+  yield* fill(cloud)
+  yield* (yield* unguarded).execute({ _tag: "DeleteDocument", collection: "tickets", id: "ta" })
+  const load = bulkLoad(cloud.client.documents, "tickets", Stream.make(ticket), {
+    onConflict: "replace"
+  })
+  assert.include((yield* Effect.flip(load)).message, "still being deleted")
+  yield* becomes(cloud, "comments", "cb")
+  yield* load
+  assert.equal(yield* storedIds(cloud, "tickets"), "ta,tb")
+})
+
+test("[RF9] nor does the last of many upserts, which an unforeseen delete overtakes", function* (cloud) {
+  yield* fill(cloud)
+  const { execute } = yield* unguarded
+  const remove = execute({ _tag: "DeleteDocument", collection: "tickets", id: "ta" })
+  const others = Array.from({ length: 250 }, (_, at) => ({ _id: `t${at}`, org: "b" }))
+  const upserts = [...others, ticket].map((each) => tickets.replace(each, upsert))
+  const outcome = yield* run(cloud, inOrder(...upserts, yield* once(remove as never)))
+  assert.include(outcome, "still being deleted")
+  yield* becomes(cloud, "comments", "cb")
+})
+
 for (const idempotencyKey of [undefined, "key", "session"])
   onPostgres(test)(
     `[RF9] an upsert that meets a new parent and child takes effect once, with the key ${idempotencyKey}`,
@@ -452,23 +484,45 @@ onPostgres(test)(
   withDesks
 )
 
-long(test)(
-  "[RF7] a bulk load that swaps unique values keeps the children, however slow it is",
-  function* (cloud) {
-    yield* fill(cloud)
-    const all = Array.from({ length: 120 }, (_, at) => desk(at, "a"))
-    yield* run(
-      cloud,
-      inOrder(desks.addAll(all), db(Lamps).addAll(all.map((it) => ({ desk: it._id }))))
-    )
-    // A circle that needs several batches, and then one that fits into a batch.
-    const rotated = all.map((it) => ({ ...it, place: (it.place + 1) % all.length }))
-    for (const documents of [rotated, [desk(0, "a", 2), desk(1, "a", 1)]])
-      yield* bulkLoad(cloud.client.documents, "desks", Stream.fromArray(documents), {
-        onConflict: "replace",
-        onProgress: () => Effect.sleep("7 seconds")
-      })
-    assert.equal(yield* cloud.client.documents.count("lamps"), all.length)
-  },
-  withDesks
-)
+const withGate = Effect.flatMap(Host.make("loading"), Gate.make)
+const loaders = [
+  ["however slow it is", (cloud: Cloud) => Effect.succeed(cloud.client.documents), "7 seconds"],
+  ["also on a node without the reference", () => behind(withGate, []), "7 seconds"],
+  [
+    "also if a node without the gate gets its deletes",
+    Effect.fnUntraced(function* ({ client: { documents } }: Cloud) {
+      const other = yield* unguarded
+      const execute: Documents["execute"] = (operation, options) =>
+        (JSON.stringify(operation).includes("Delete") ? other : documents).execute(
+          operation,
+          options
+        )
+      return { ...documents, execute } as never
+    }),
+    "1 second"
+  ]
+] as const
+
+for (const [how, loader, pause] of loaders)
+  long(test)(
+    `[RF7] a bulk load that swaps unique values keeps the children, ${how}`,
+    function* (cloud) {
+      yield* fill(cloud)
+      const all = Array.from({ length: 120 }, (_, at) => desk(at, "a"))
+      yield* run(
+        cloud,
+        inOrder(desks.addAll(all), db(Lamps).addAll(all.map((it) => ({ desk: it._id }))))
+      )
+      const target = (yield* loader(cloud)) as Documents
+      // A circle that needs several batches, and then one that fits into a batch.
+      const rotated = all.map((it) => ({ ...it, place: (it.place + 1) % all.length }))
+      for (const documents of [rotated, [desk(0, "a", 2), desk(1, "a", 1)]])
+        yield* bulkLoad(target, "desks", Stream.fromArray(documents), {
+          onConflict: "replace",
+          onProgress: () => Effect.sleep(pause)
+        })
+      yield* Effect.sleep("7 seconds")
+      assert.equal(yield* cloud.client.documents.count("lamps"), all.length)
+    },
+    withDesks
+  )

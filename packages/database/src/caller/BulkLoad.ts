@@ -53,7 +53,7 @@ export const bulkLoad = Effect.fnUntraced(function* <E, E2, R>(
   checkOptions(options)
   const { onConflict = "fail", onProgress = () => Effect.void } = options
   const counts = { added: 0, replaced: 0, kept: 0 }
-  const load: Load<E> = { target, collection, onConflict, onProgress, counts }
+  const load: Load<E> = { target, collection, onConflict, onProgress, counts, swapped: new Set() }
   const rest: Array<Step> = []
   let description: Description | undefined
   const writeOrHold = Effect.fnUntraced(function* (batch: ReadonlyArray<Step>) {
@@ -91,6 +91,8 @@ interface Load<E> {
   readonly onConflict: NonNullable<LoadOptions["onConflict"]>
   readonly onProgress: NonNullable<LoadOptions["onProgress"]>
   readonly counts: { added: number; replaced: number; kept: number }
+  /** The ids that it has deleted in a swap, and has yet to add again. */
+  readonly swapped: Set<string>
 }
 
 const writeInOrder = Effect.fnUntraced(function* <E>(load: Load<E>, batch: ReadonlyArray<Step>) {
@@ -191,29 +193,38 @@ const makePlan = Effect.fnUntraced(function* <E>(
 
 /**
  * Writes one batch, less the steps that turn out to be needless. `added` is for the error. If it `isPart` of a run, a
- * later batch adds again what it deletes, so the nodes must not cascade.
+ * later batch adds again what it deletes, so the nodes must not cascade. They know both by the key, and the second by
+ * its being an add instead of an upsert.
  */
 const commit = Effect.fnUntraced(function* <E>(
-  { onConflict, target }: Load<E>,
+  { collection, onConflict, swapped, target }: Load<E>,
   batch: ReadonlyArray<Step>,
   added: () => number,
   isPart = false
 ) {
   const steps = [...batch]
   while (steps.length > 0) {
-    const operations = steps.map(({ operation }) => operation)
-    const swaps = isPart && operations.some(({ _tag }) => _tag === "DeleteDocument")
+    const operations = steps.map((step) =>
+      swapped.has(idOf(step))
+        ? ({ _tag: "AddDocument", collection, document: documentOf(step) } as const)
+        : step.operation
+    )
+    const swaps = isPart && operations.some(({ _tag }) => _tag !== "UpdateDocument")
     const options = swaps ? { timeout, idempotencyKey: yield* newKey(swapKeyPrefix) } : { timeout }
     const result = yield* Effect.result(target.execute({ _tag: "Batch", operations }, options))
-    if (result._tag === "Success") return { written: steps.length, matched: result.success.matched }
+    if (result._tag === "Success") {
+      for (const step of swaps ? steps : [])
+        swapped[step.operation._tag === "DeleteDocument" ? "add" : "delete"](idOf(step))
+      return { written: steps.length, matched: result.success.matched }
+    }
     const error = result.failure
     if (!isBatchRefused(error)) return yield* new AddAllFailed<E>({ added: added(), reason: error })
     const { reason } = error
+    const isTaken = reason._tag === "DuplicateKey" && reason.index === "_id"
+    if (isTaken && swapped.delete(reason.id)) continue
     const [refused] = steps.splice(error.position, 1)
     // The id occurs twice in the batch, or another writer has just added or deleted the document.
-    const isNeedless =
-      reason._tag === "DocumentNotFound" ||
-      (onConflict === "keep" && reason._tag === "DuplicateKey" && reason.index === "_id")
+    const isNeedless = reason._tag === "DocumentNotFound" || (onConflict === "keep" && isTaken)
     if (!isNeedless)
       return yield* new AddAllFailed<E>({ added: added(), position: refused!.position, reason })
   }
@@ -235,6 +246,8 @@ const isBatchRefused = Schema.is(BatchRefused)
 const mayDependOnOrder = Schema.is(Schema.Union([DuplicateKey, CollectionFull]))
 
 const hasId = (document: Fields): document is Document => typeof document["_id"] === "string"
+
+const idOf = ({ operation }: Step) => ("id" in operation ? operation.id : "")
 
 /** Empty for a deletion. */
 const documentOf = ({ operation }: Step): Fields =>

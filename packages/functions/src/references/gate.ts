@@ -51,6 +51,8 @@ const [waitMaxMs, waitStepMs] = [2000, 50]
 /** How often a write is checked and appended, while other writes make its guards fail. */
 const roundsMax = 5
 
+type Cause = Exclude<Notice["kind"], "unknown">
+
 interface Gate {
   readonly host: Host
   readonly engine: ExternalDocuments | undefined
@@ -142,8 +144,9 @@ const concerns = (gate: Gate, operation: Operation): boolean => {
   const { _tag, collection } = operation
   const namesId =
     _tag === "AddDocument" ? "_id" in operation.document : (operation as Update).upsert === true
-  if (!gate.parents.has(collection)) return namesId && isParent(gate, collection)
-  if (_tag === "DeleteDocument" || _tag === "DeleteDocuments") return true
+  const deletes = _tag === "DeleteDocument" || _tag === "DeleteDocuments"
+  if (!gate.parents.has(collection)) return (namesId || deletes) && isParent(gate, collection)
+  if (deletes) return true
   if (_tag !== "AddDocument" && _tag !== "UpdateDocument" && _tag !== "UpdateDocuments")
     return false
   const stored = Tree.get(gate.host.current().collections, collection)
@@ -170,7 +173,7 @@ const planFor = Effect.fnUntraced(function* (gate: Gate, { proposals, timeout }:
   const { host } = gate
   const current = host.current()
   let state = { ...current, time: LogTime.make(Math.max(current.time, host.nowMs())) }
-  const gone: Record<Notice["kind"], Array<Gone>> = { delete: [], swap: [], unknown: [] }
+  const gone: Record<Cause, Array<Gone>> = { delete: [], swap: [] }
   let mayWait = false
   const checked = yield* Effect.forEach(
     proposals,
@@ -195,7 +198,7 @@ const planFor = Effect.fnUntraced(function* (gate: Gate, { proposals, timeout }:
       return Guards.add(proposal, guards, state.language)
     })
   )
-  const notices = (["delete", "swap", "unknown"] as const).flatMap((kind) =>
+  const notices = (["delete", "swap"] as const).flatMap((kind) =>
     merge(gone[kind]).flatMap((each) => noticesOf(host, each, kind, millisOf(timeout)))
   )
   return { checked, mayWait, notices }
@@ -215,7 +218,7 @@ const foresee = Effect.fnUntraced(function* (
     const work = applyOperation(own, command.operation as UserOperation)
     return Work.andThen(work, (outcome) => ({ draft: own, result: outcome }))
   })
-  const removed: Array<readonly [Notice["kind"], Gone]> = []
+  const removed: Array<readonly [Cause, Gone]> = []
   const operations = operationsOf(command.operation as UserOperation)
   const parents = new Set(operations.map((it) => it.collection).filter((it) => isParent(gate, it)))
   const targets = operations.map((it) =>
@@ -229,7 +232,10 @@ const foresee = Effect.fnUntraced(function* (
     const error = isEarly ? Result.merge(reject(result)) : undefined
     return { after: state, guards, removed, isLasting: true, error }
   }
-  const kind = kindOf(command)
+  const isSwap = command.sender._tag === "Key" && command.sender.key.startsWith(swapKeyPrefix)
+  const swapped = operations.flatMap((it, at) =>
+    isSwap && it._tag === "AddDocument" ? (targets[at] ?? []) : []
+  )
   let [issue, isLasting] = ["", false]
   for (const collection of parents) {
     const own = changes.filter((each) => each.collection === collection) as Array<Change>
@@ -240,15 +246,19 @@ const foresee = Effect.fnUntraced(function* (
     const last = new Map(own.map((change) => [change.id, change]))
     for (const change of own) {
       if (change.kind !== "deleted" && change.kind !== "expired") continue
-      const cause = change.kind === "expired" ? "delete" : kind
-      if (cause === "delete") freed.add(change.id)
-      if (last.get(change.id) !== change || !gate.parents.has(collection)) continue
-      for (const gone of goneWith(host.references, collection, [change.before!.document]))
-        removed.push([cause, gone])
+      const isOwn = change.kind === "deleted"
+      if (!isOwn || !(isSwap || isLoad(command.operation))) freed.add(change.id)
+      if (last.get(change.id) !== change) continue
+      const cause = isOwn && isSwap ? "swap" : "delete"
+      if (gate.parents.has(collection))
+        for (const gone of goneWith(host.references, collection, [change.before!.document]))
+          removed.push([cause, gone])
+      // Otherwise the nodes that have the reference would take the swap for a stray delete.
+      else if (cause === "swap")
+        removed.push([cause, { collection, key: "_id", values: [change.id] }])
     }
     if (ids.size === 0) continue
-    const isLoad = kind !== "delete"
-    const taken = yield* findTaken(source, { collection, ids: [...ids], freed, isLoad })
+    const taken = yield* findTaken(source, { collection, ids: [...ids], freed, swapped })
     if (taken === undefined) continue
     isLasting = own.some((change) => change.kind === "deleted" && change.id === taken)
     issue = isLasting
@@ -259,14 +269,12 @@ const foresee = Effect.fnUntraced(function* (
   return { after: draft.state, guards, removed, isLasting, error }
 })
 
-/** A bulk load has the key only for a swap across batches. Otherwise it shows by the form of its batch. */
-const kindOf = ({ operation, sender }: Command): Notice["kind"] => {
-  if (sender._tag === "Key" && sender.key.startsWith(swapKeyPrefix)) return "swap"
-  if (operation._tag !== "Batch" || operation.reads?.length) return "delete"
-  const isLoad = operation.operations.some((each) => "replace" in each && each.upsert === true)
-  const collections = new Set(operation.operations.map(({ collection }) => collection))
-  return isLoad && collections.size === 1 ? "unknown" : "delete"
-}
+/** A bulk load may delete a document and add it again in one batch. It has no key then, and shows by its form. */
+const isLoad = (operation: Operation) =>
+  operation._tag === "Batch" &&
+  !operation.reads?.length &&
+  operation.operations.some((each) => "replace" in each && each.upsert === true) &&
+  new Set(operation.operations.map(({ collection }) => collection)).size === 1
 
 const wasApplied = ({ engine, host }: Gate, command: Command) =>
   engine?.isRetry?.(command) ?? isRetry(engine, host.current(), command.sender)

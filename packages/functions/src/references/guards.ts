@@ -1,9 +1,9 @@
 /**
- * Lets the log validate what `gate.ts` has found for a direct write that names the id of a parent (RF9).
+ * Lets the log validate what has been found for a write that names the id of a parent (RF9).
  *
- * The write becomes a batch with reads, its *guards*: a parent that it does not add still exists, and one that it may
- * add has no more children than before. An idempotency key still recognizes the changed command, because its sender has
- * the fingerprint.
+ * Its batch gets reads, the *guards*: a parent that it does not add still exists, and one that it may add has no more
+ * children than before. A direct write becomes a batch for that. An idempotency key still recognizes the changed
+ * command, because its sender has the fingerprint.
  */
 import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"
@@ -17,6 +17,7 @@ import { conjunctsOf } from "@distri/store/query/Selection"
 import { isId } from "@distri/store/value/Canonical"
 import type { Change, Dropped } from "@distri/store/watch/Change"
 import * as Work from "@distri/store/Work"
+import type { Any } from "@distri/database/collection/schema/Definition"
 import { operationsOf } from "@distri/database/collection/validators"
 import { encode, type Proposal } from "@distri/database/node/writes/propose"
 import type { WriteError } from "@distri/database/protocol/DatabaseError"
@@ -51,6 +52,7 @@ export const find = Effect.fnUntraced(function* (
   changes: ReadonlyArray<Change | Dropped>
 ) {
   const guards: Array<Guard> = []
+  const create = ({ collection }: Any) => createIfMissing(host, collection)
   // A parent must still exist after the deletes that precede its upsert.
   let position = 0
   const all = operations.flatMap(({ _tag, collection }, at) => {
@@ -60,35 +62,45 @@ export const find = Effect.fnUntraced(function* (
   for (const group of Object.values(Arr.groupBy(all, (it) => `${it.collection} ${it.position}`))) {
     const { collection, position } = group[0]
     const values = Arr.dedupe(group.map(({ id }) => id))
-    const missing = new Set(yield* missingOf(source, { collection, key: "_id", values }))
-    for (const each of changes)
-      if (each.collection === collection && each.kind === "added") missing.add(each.id)
-    const [kept, added] = [false, true].map((is) => values.filter((id) => missing.has(id) === is))
-    const filter = { _id: { $in: kept! } }
-    if (kept!.length > 0)
-      guards.push({ collection, filter, count: true, position, hash: kept!.length })
-    if (added!.length > 0) guards.push(...(yield* ofAdded(host, source, collection, added!)))
+    const added = changes.flatMap((it) =>
+      it.collection === collection && it.kind === "added" ? it.id : []
+    )
+    guards.push(...(yield* ofIds(source, { collection, values, added, position }, create)))
   }
   return guards
 })
 
-const ofAdded = Effect.fnUntraced(function* (
-  host: Host,
+interface Ids {
+  readonly collection: string
+  readonly values: ReadonlyArray<string>
+  /** Those that the write adds although `source` has them. */
+  readonly added?: ReadonlyArray<string>
+  /** After how many operations the others must still exist. */
+  readonly position?: number
+}
+
+/** `source` is the state before the write. `create` must bring a collection into being before the commit. */
+export const ofIds = Effect.fnUntraced(function* <E>(
   source: Source,
-  collection: string,
-  ids: ReadonlyArray<string>
+  { added = [], collection, position = 0, values }: Ids,
+  create: (definition: Any) => Effect.Effect<unknown, E>
 ) {
+  const absent = yield* missingOf(source, { collection, key: "_id", values })
+  const missing = new Set([...absent, ...added])
+  const [kept, ids] = [false, true].map((is) => values.filter((id) => missing.has(id) === is))
   const guards: Array<Guard> = []
-  for (const link of linksTo(source, collection))
-    guards.push(...(yield* Effect.orDie(counted(source, referring(link, ids)))))
-  if (guards.every(({ hash }) => hash === 0)) return guards
+  for (const link of ids!.length > 0 ? linksTo(source, collection) : [])
+    guards.push(...(yield* Effect.orDie(counted(source, referring(link, ids!)))))
   // Children came before their parent. Should another write add and delete it, only the records tell.
-  for (const { collection: name } of [Notices, Cascades]) {
-    const read = { collection: name, filter: { collection, values: { $in: ids } } }
+  for (const records of guards.some(({ hash }) => hash > 0) ? [Notices, Cascades] : []) {
+    const read = { collection: records.collection, filter: { collection, values: { $in: ids! } } }
     const [known] = yield* Effect.orDie(counted(source, read))
-    yield* createIfMissing(host, name)
+    yield* create(records)
     guards.push(known ?? { ...read, count: true, position: 0, hash: 0 })
   }
+  const filter = { _id: { $in: kept! } }
+  if (kept!.length > 0)
+    guards.push({ collection, filter, count: true, position, hash: kept!.length })
   return guards
 })
 

@@ -26,7 +26,7 @@ const Notice = Schema.Struct({
   /**
    * - `delete`: a document cascades as soon as it is missing.
    * - `swap`: a bulk load will add it again, so it never cascades.
-   * - `unknown`: the write may be either. It cascades if it is missing when the notice ends.
+   * - `unknown`: no node has foreseen it, so it may be either. It cascades if it is missing when the notice ends.
    */
   kind: Schema.Literals(["delete", "swap", "unknown"]),
   /** Each leader counts from when it first sees the notice. */

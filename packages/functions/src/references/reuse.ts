@@ -21,8 +21,8 @@ export interface Addition {
   readonly ids: ReadonlyArray<string>
   /** The ids that the write itself frees, as when it replaces an expired document. */
   readonly freed: ReadonlySet<string>
-  /** A bulk load may add again what it has deleted. */
-  readonly isLoad?: boolean
+  /** The ids that a bulk load has itself deleted. A node of 0.6.0 may have left no notice of that swap. */
+  readonly swapped?: ReadonlyArray<string>
 }
 
 /**
@@ -30,15 +30,17 @@ export interface Addition {
  * dangling without a cascade do not count, so an import may bring children before their parents.
  */
 export const findTaken = Effect.fnUntraced(function* (source: Source, addition: Addition) {
-  const { collection, freed, ids, isLoad } = addition
+  const { collection, freed, ids, swapped } = addition
   const notices = (yield* recordsIn(source, Notices.collection)) as ReadonlyArray<Notice>
-  const records = [
-    ...(isLoad ? [] : straysOf(source.host.references)),
-    ...(yield* recordsIn(source, Cascades.collection)),
-    ...notices.filter(({ kind }) => kind === "delete" || (kind === "unknown" && !isLoad))
-  ]
+  const ofKind = (kind: Notice["kind"]) => notices.filter((it) => it.kind === kind)
+  const certain = [...(yield* recordsIn(source, Cascades.collection)), ...ofKind("delete")]
+  const unforeseen = [...straysOf(source.host.references), ...ofKind("unknown")]
   const place = { collection, key: "_id" }
-  const deleted = ids.filter((id) => freed.has(id) || records.some((it) => names(it, place, id)))
+  const isIn = (records: ReadonlyArray<Gone>, id: string) =>
+    records.some((it) => names(it, place, id))
+  const deleted = ids.filter(
+    (id) => freed.has(id) || isIn(certain, id) || (isIn(unforeseen, id) && !swapped?.includes(id))
+  )
   // One search clears many ids. Halving finds the first that is taken.
   const parts: Array<Array<string>> = Arr.chunksOf(deleted, valuesMax)
   for (let values = parts.shift(); values !== undefined; values = parts.shift()) {

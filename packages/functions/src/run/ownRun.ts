@@ -131,10 +131,9 @@ export class Run {
   hasPaused = false
   /** If true, the handler must join its fibers, because their writes could otherwise be lost. */
   mayWrite = false
-  /** A deferred constraint on the writes. It runs once the handler has succeeded. */
-  finalCheck: Effect.Effect<void> | undefined
 
   readonly #owner: Owner
+  #deferred: Map<string, Effect.Effect<void>> | undefined
   #onHeld: (() => void) | undefined
   #released: Latch.Latch | undefined
   #pausedAtMs = 0
@@ -168,6 +167,11 @@ export class Run {
     this.hasPaused = true
     this.#isFirstPauseOwn = this.meter.task.waiting === 0 && !this.meter.isReading && !hasYielded
     this.#pausedAtMs = this.host.timeshare.nowMs()
+  }
+
+  /** Runs `check` once the handler has succeeded, like a deferred constraint. It replaces an earlier one with its `name`. */
+  defer(name: string, check: Effect.Effect<void>): void {
+    ;(this.#deferred ??= new Map()).set(name, check)
   }
 
   /** Makes the run fail if its handler returns before `writing` has ended. */
@@ -226,8 +230,7 @@ export class Run {
     if (Exit.isFailure(exit) || !this.mayWrite) return exit
     const checked = () => {
       if (this.#unfinishedWrites > 0 || hasChildren(fiber)) return Effect.die(unjoined(this.#owner))
-      const { finalCheck } = this
-      return finalCheck ? Effect.andThen(finalCheck, exit) : exit
+      return this.#deferred ? Effect.andThen(Effect.all(this.#deferred.values()), exit) : exit
     }
     // A child that was never joined has not begun yet. One that only logs ends at once.
     return hasChildren(fiber) ? Effect.andThen(Effect.yieldNow, checked) : checked()

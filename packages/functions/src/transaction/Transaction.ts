@@ -50,7 +50,6 @@ import * as Limits from "../limits.ts"
 import type { Meter } from "../meter.ts"
 import type { Run } from "../run/ownRun.ts"
 import { makeDbRead, makeRules } from "../run/reads.ts"
-import { Notices } from "../references/notices.ts"
 import { Cascades } from "../references/storage.ts"
 import type { Source } from "../stored/scan.ts"
 import * as Access from "./access.ts"
@@ -249,7 +248,6 @@ export class Transaction {
   *#applyAndCheck(write: Write): Effect.fn.Return<Returned, DbError> {
     const { definition, permit } = write
     if (References.needsMarker(this, definition)) yield* this.open(Cascades) ?? Effect.void
-    if (References.needsNotices(this)) yield* this.open(Notices) ?? Effect.void
     if (definition.requiredMember) yield* RequiredMembers.readTarget(this, write)
     // A write by id reads nothing, but its triggers depend on the document.
     if (this.host.triggers.of(definition.collection) && "id" in write.operation) {

@@ -14,8 +14,8 @@ import type { DbError, DbOperation } from "../DbWrite.ts"
 import * as Limits from "../limits.ts"
 import * as Cascade from "../references/cascade.ts"
 import * as Checks from "../references/checks.ts"
-import { linksTo, referring } from "../references/edges.ts"
-import { Notices } from "../references/notices.ts"
+import { linksTo } from "../references/edges.ts"
+import * as Guards from "../references/guards.ts"
 import { orphansAt } from "../references/orphans.ts"
 import { addedIn } from "../references/reuse.ts"
 import { keptIn, valuesMax } from "../references/storage.ts"
@@ -108,12 +108,10 @@ export class Usage {
   readonly ids = new Set<string>()
   readonly cascades: Cascade.Used = { documents: 0, searches: 0 }
   readonly walks = new Used()
-  chosenIds = 0
-  hasReadNotices = false
+  /** By collection, the ids under which it may add a parent. */
+  readonly chosenIds = new Map<string, Array<string>>()
 }
 
-/** Each write under a chosen id costs a search. After this many, a transaction depends on all deletes instead. */
-const chosenIdsMax = 100
 /** Each orphan that holds a key costs a retry of the whole write. */
 const holdersMax = 4
 
@@ -123,10 +121,6 @@ export type Walk = ReadonlyArray<Checks.Walked> | void
 /** A commit can detect that a cascade has begun only if the collection of its marker existed (RF11). */
 export const needsMarker = (tx: Transaction, { collection }: Any): boolean =>
   tx.host.references.mayRefuseCascade(collection) && !keptIn(tx.draft.state)
-
-/** Likewise for the notices of direct deletes (RF9). */
-export const needsNotices = ({ references }: Transaction): boolean =>
-  references !== undefined && references.chosenIds >= chosenIdsMax && !references.hasReadNotices
 
 export const mayBreak = (tx: Transaction, applied: Applied): boolean =>
   (hasReferences(tx, applied.definition) || foreignTo(tx, applied.definition).length > 0) &&
@@ -152,7 +146,7 @@ const checkBothWays = Effect.fnUntraced(function* (
   steps: Checks.Steps
 ) {
   yield* Checks.checkReuse(applied, steps, uncascadedIn(tx, applied.definition))
-  yield* dependOnChosenIds(tx, applied)
+  noteChosenIds(tx, applied)
   yield* Checks.checkTargets(applied, steps)
   return yield* Checks.checkRefusals(applied, steps)
 })
@@ -225,34 +219,33 @@ const foreignTo = ({ draft, host }: Transaction, { collection }: Any) =>
 
 const usageOf = (tx: Transaction) => (tx.references ??= new Usage())
 
-/** Before the commit, another write may delete a document whose id this one has chosen, or add and delete it (RF9). */
-const dependOnChosenIds = (tx: Transaction, { changes, definition, operation }: Applied) => {
-  const added = addedIn(changes).filter((id) => id !== Object(operation).newId)
-  const isUpsert = operation._tag === "UpdateDocument" && operation.upsert === true
-  const links = isUpsert || added.length > 0 ? linksTo(tx.source(), definition.collection) : []
-  if (links.length === 0) return Effect.void
-  if (usageOf(tx).chosenIds++ >= chosenIdsMax) return dependOnAllDeletes(tx)
-  if (isUpsert && added.length === 0) return dependOnIds(tx, definition, [operation.id])
-  return Effect.forEach(links, (link) =>
-    Effect.flatMapEager(
-      tx.read({ ...referring(link, added), limit: 1 }, Limits.matches),
-      // Children that came before their parent do not show whether it has come and gone.
-      ({ matches }) => (matches.length > 0 ? dependOnAllDeletes(tx) : Effect.void)
-    )
-  )
+const noteChosenIds = (tx: Transaction, { changes, definition, operation }: Applied) => {
+  const { collection } = definition
+  const chosen =
+    operation._tag === "UpdateDocument" && operation.upsert === true
+      ? [operation.id]
+      : addedIn(changes).filter((id) => id !== Object(operation).newId)
+  if (chosen.length === 0 || linksTo(tx.source(), collection).length === 0) return
+  const { chosenIds } = usageOf(tx)
+  if (chosenIds.size === 0) tx.run.defer("chosen ids", guardChosenIds(tx))
+  const ids = chosenIds.get(collection) ?? []
+  for (const id of chosen) ids.push(id)
+  chosenIds.set(collection, ids)
 }
 
-/** Makes the commit fail if any cascade has been announced or has begun. */
-const dependOnAllDeletes = (tx: Transaction) => {
-  const [usage, { collection }] = [usageOf(tx), Notices]
-  if (usage.hasReadNotices || !getCollection(tx.draft, collection))
-    return tx.reader.followCascades()
-  usage.hasReadNotices = true
-  return Effect.andThen(
-    tx.reader.followCascades(),
-    tx.read({ collection, filter: {} }, Limits.matches)
-  )
-}
+/** Before the commit, another write may delete a document whose id this one has chosen, or add and delete it (RF9). */
+const guardChosenIds = Effect.fnUntraced(function* (tx: Transaction) {
+  const source = { ...tx.source(), state: tx.snapshot }
+  const open = (definition: Any) => tx.open(definition) ?? Effect.void
+  for (const [collection, ids] of usageOf(tx).chosenIds)
+    for (const values of Arr.chunksOf(new Set(ids), valuesMax))
+      for (const { hash, position, ...read } of yield* Guards.ofIds(
+        source,
+        { collection, values },
+        open
+      ))
+        tx.readLog.add(read, position, hash)
+})
 
 /** Records only a count, so that updates of these documents do not conflict. */
 const dependOnIds = (tx: Transaction, definition: Any, ids: ReadonlyArray<string>) => {

@@ -44,7 +44,7 @@ const Defer = Context.Reference<(check: Check, tx: Transaction) => void>(
   "@distri/core/requiredMembers/Defer",
   {
     defaultValue: () => (check, tx) => {
-      tx.run.finalCheck = check.pipe(Effect.catch(tx.abort))
+      tx.run.defer("required members", check.pipe(Effect.catch(tx.abort)))
     }
   }
 )
