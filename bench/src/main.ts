@@ -73,6 +73,7 @@ const usage = (benchmarkList: string) =>
   --steady N      seconds of the steady scene of day (60); 600 span several major garbage collections
   --scenes A,B    of day, after steady: ${sceneNames.join(", ")}
                   (all but heap, which writes a heap snapshot and splits it by owner)
+  --busy-loops N  of day: throttles each scene with N busy loops (0); try 3 per core
   --against DIR   another checkout, which day compares with this one
   --profile DIR   writes CPU profiles of Distri's client and server to DIR
   --json          every median, minimum, maximum and ratio as JSON
@@ -123,6 +124,7 @@ const { values: flags } = parseFlags({
     engine: { type: "string", default: "embedded" },
     steady: { type: "string", default: "60" },
     scenes: { type: "string" },
+    "busy-loops": { type: "string", default: "0" },
     against: { type: "string" },
     json: { type: "boolean", default: false },
     profile: { type: "string" },
@@ -142,6 +144,7 @@ const integerFlag = (
     | "articles"
     | "rows"
     | "steady"
+    | "busy-loops"
     | "tickets",
   minimum = 1
 ): number => integerOf(name, flags[name], minimum)
@@ -184,6 +187,7 @@ const benchmarks = [
     ...flags,
     scenes: flags.scenes,
     against: flags.against,
+    busyLoops: integerFlag("busy-loops", 0),
     steadyMs: integerFlag("steady") * 1000,
     tickets: integerFlag("tickets", 1000)
   }),

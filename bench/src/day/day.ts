@@ -17,6 +17,8 @@ export interface Options {
   /** "embedded" or "postgres". */
   readonly engine: string
   readonly steadyMs: number
+  /** They run during each scene, but not while the tickets are stored or the pages are checked. */
+  readonly busyLoops?: number
   /** Names from `sceneNames`, with commas. Default: all but `heap`, and for one node, `deploy`. */
   readonly scenes: string | undefined
   /** Another installed checkout, which runs its own help desk as the second contender. */
@@ -110,16 +112,22 @@ const chooseScenes = ({ nodes, scenes }: Options): ReadonlyArray<SceneName> => {
 }
 
 export const day = (options: Options): Benchmark => {
-  const { against, engine, nodes, steadyMs, tickets } = options
+  const { against, busyLoops = 0, engine, nodes, steadyMs, tickets } = options
   oneOf("nodes", nodes, ["1", "3"])
   oneOf("engine", engine, ["embedded", "postgres"])
   const chosen = chooseScenes(options)
-  const shared = { engine, nodes, scenes: chosen.join(), steadyMs: String(steadyMs) }
+  const shared = {
+    engine,
+    nodes,
+    scenes: chosen.join(),
+    steadyMs: String(steadyMs),
+    busyLoops: String(busyLoops)
+  }
   const contender = (name: string, checkout: string) =>
     [name, contenderUrl(import.meta.url, "distri", { checkout, ...shared })] as const
   return {
     name: "day",
-    title: "A busy day of the help desk",
+    title: `A busy day of the help desk${busyLoops > 0 ? `, beside ${busyLoops} busy loops` : ""}`,
     loadLabel: "tickets, and a page for each 100",
     loads: [tickets],
     rounds: 1,

@@ -3,6 +3,7 @@ import { withChannel } from "@distri/harness/launch"
 import { join } from "node:path"
 import { setTimeout as sleep } from "node:timers/promises"
 import type { Contender } from "../Benchmark.ts"
+import { besideBusyLoops } from "../busyLoops.ts"
 import { times } from "../limits/operations.ts"
 import * as Programs from "../programs.ts"
 import { check, inParallel } from "./check.ts"
@@ -19,6 +20,7 @@ const chosen = options.get("scenes")!.split(",")
 const nodes = Number(options.get("nodes"))
 const isOnPostgres = options.get("engine") === "postgres"
 const steadyMs = Number(options.get("steadyMs"))
+const busyLoops = Number(options.get("busyLoops"))
 
 const busyScenes: Record<Exclude<SceneName, "heap" | "idle">, Scenes.Scene> = {
   reports: Scenes.byHeavyUser("reports"),
@@ -97,7 +99,7 @@ const play = async (name: string, scene: Scenes.Scene, stage: Scenes.Stage, traf
   const before = await Cloud.leaderOf(cloud)
   say(`${name} begins`)
   const others = pages.filter(({ org }) => org !== heavy.org)
-  const figures = await traffic.during(others, () => scene(stage))
+  const figures = await besideBusyLoops(busyLoops, () => traffic.during(others, () => scene(stage)))
   const after = await Cloud.leaderOf(cloud)
   const faults = await check(pages, traffic.writes)
   if (faults.length > 0)

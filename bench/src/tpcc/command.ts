@@ -18,6 +18,7 @@ Delivery is not deferred.
   --rounds N       measured turns of each side (4)
   --seconds N      length of one turn (15)
   --warm-up N      seconds that each side runs before its first turn (15)
+  --busy-loops N   repeats each turn beside N busy loops, for the rows "throttled" (0); try 3 per core
   --latency-ms N   delays each request to PostgreSQL by at least N ms, on both sides (0)
   --cache-mib N    size of each node's cache, with --engine postgres (the engine's default, 256)
   --against DIR    another checkout, whose nodes take turns with those of this checkout
@@ -49,6 +50,7 @@ export const tpcc = async (args: ReadonlyArray<string>): Promise<void> => {
       rounds: { type: "string", default: "4" },
       seconds: { type: "string", default: "15" },
       "warm-up": { type: "string", default: "15" },
+      "busy-loops": { type: "string", default: "0" },
       "latency-ms": { type: "string", default: "0" },
       "cache-mib": { type: "string" },
       against: { type: "string" },
@@ -74,6 +76,7 @@ export const tpcc = async (args: ReadonlyArray<string>): Promise<void> => {
     rounds: integerOf("rounds", flags.rounds),
     turnMs: integerOf("seconds", flags.seconds) * 1000,
     warmUpMs: integerOf("warm-up", flags["warm-up"], 0) * 1000,
+    busyLoops: integerOf("busy-loops", flags["busy-loops"], 0),
     latencyMs: integerOf("latency-ms", flags["latency-ms"], 0),
     cacheBytes: cache === undefined ? undefined : integerOf("cache-mib", cache) * 2 ** 20,
     against: flags.against,

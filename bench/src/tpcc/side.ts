@@ -1,5 +1,6 @@
 /** Runs one side of `tpcc`, in its contender's process: the load, the warm-up, the turns, the crash and the check. */
 import type { Load, Run, RunLoad } from "../Benchmark.ts"
+import { besideBusyLoops } from "../busyLoops.ts"
 import { summarize, timeOnce } from "../closedLoop.ts"
 import * as Programs from "../programs.ts"
 import { check } from "./check.ts"
@@ -32,6 +33,7 @@ export const runSide = async (system: System, options: SideOptions): Promise<Run
   const ledger = new Ledger(size)
   const drive = makeDriver(size, options.terminals, ledger)
   const turns: Array<MeasuredTurn> = []
+  const throttled: Array<MeasuredTurn> = []
 
   const takeTurn = ({ durationMs, task }: Load) =>
     whileAwake(system, async (connection): Promise<Run> => {
@@ -41,6 +43,11 @@ export const runSide = async (system: System, options: SideOptions): Promise<Run
       await writeProfile?.()
       turns.push(turn)
       say(`${task}: ${describe(turn)}`)
+      if (options.busyLoops) {
+        const measuring = () => measure(() => drive(connection, durationMs))
+        throttled.push(await besideBusyLoops(options.busyLoops, measuring))
+        say(`${task}, throttled: ${describe(throttled.at(-1)!)}`)
+      }
       return { operations: countOf(turn), seconds: turn.seconds }
     })
 
@@ -58,7 +65,12 @@ export const runSide = async (system: System, options: SideOptions): Promise<Run
     return {
       operations: 1,
       seconds: 1,
-      extraMetrics: { ...figuresOf(turns), ...restart, ...checked }
+      extraMetrics: {
+        ...figuresOf(turns),
+        ...throttledFiguresOf(throttled),
+        ...restart,
+        ...checked
+      }
     }
   }
 
@@ -138,6 +150,11 @@ const perMinute = (...turns: ReadonlyArray<Turn>) =>
 
 const describe = (turn: Turn) =>
   `${perMinute(turn)} new-orders per minute, at most ${Math.round(turn.longestGapMs)} ms without a write`
+
+const throttledFiguresOf = (turns: ReadonlyArray<MeasuredTurn>): Record<string, number> => {
+  const figures = turns.length === 0 ? [] : Object.entries(figuresOf(turns))
+  return Object.fromEntries(figures.map(([key, value]) => [`throttled.${key}`, value]))
+}
 
 const figuresOf = (turns: ReadonlyArray<MeasuredTurn>): Record<string, number> => {
   const rates = turns.map((turn) => perMinute(turn))

@@ -22,6 +22,8 @@ export interface Options {
   readonly rounds: number
   readonly turnMs: number
   readonly warmUpMs: number
+  /** If positive, each turn is repeated beside so many busy loops. */
+  readonly busyLoops?: number
   /** Delays each request to PostgreSQL, on both sides. */
   readonly latencyMs: number
   /** Of the PostgreSQL engine. Default: the engine's own. */
@@ -49,6 +51,26 @@ const perRow = (key: string, name: string): Metric => ({
   compute: ({ extraMetrics }) => (1e6 * extraMetrics![key]!) / extraMetrics!["rows"]!
 })
 
+const quotient = (name: string, better: "more" | "less", over: string, under: string): Metric => ({
+  name,
+  better,
+  compute: ({ extraMetrics }) => extraMetrics![over]! / extraMetrics![under]!
+})
+
+/** Shows whether the longest transaction starves. */
+const starvation = (name: string, prefix = "") =>
+  quotient(name, "less", `${prefix}Delivery.p50Ms`, `${prefix}NewOrder.p50Ms`)
+
+const throttledMetrics: ReadonlyArray<Metric> = [
+  extraMetric("throttled.perMinute", "throttled: new-orders per minute", "more"),
+  quotient("  against the rate without throttling", "more", "throttled.perMinute", "perMinute"),
+  less("throttled.NewOrder.p50Ms", "  NewOrder, p50, ms"),
+  less("throttled.Delivery.p50Ms", "  Delivery, p50, ms"),
+  starvation("    against NewOrder's", "throttled."),
+  less("throttled.longestGapMs", "  longest time without a write, ms"),
+  less("throttled.serversCpuMs", "  CPU per transaction: servers, ms")
+]
+
 const metrics: ReadonlyArray<Metric> = [
   extraMetric("perMinute", "new-orders per minute", "more"),
   extraMetric("slowest", "  in the slowest turn"),
@@ -58,6 +80,7 @@ const metrics: ReadonlyArray<Metric> = [
     less(`${kind}.p50Ms`, `${kind}, p50, ms`),
     less(`${kind}.p99Ms`, "  p99, ms")
   ]),
+  starvation("Delivery's p50 against NewOrder's"),
   less("serversCpuMs", "CPU per transaction: servers, ms"),
   extraMetric("terminalsCpuMs", "  terminals, ms"),
   extraMetric("rows", "rows at the end"),
@@ -87,7 +110,7 @@ export const measureTpcc = async (options: Options) => {
     tasks: [finalTask],
     warmUpRounds: 0,
     hasRowPerMetric: true,
-    metrics,
+    metrics: options.busyLoops ? [...metrics, ...throttledMetrics] : metrics,
     contenders: isDistriOnly ? distri : [...distri, sql]
   }
   // Each turn is a task, because the median of rounds would hide a stall.
