@@ -156,7 +156,7 @@ export const restore = Command.make(
         }
         if (fields.length > 0)
           return yield* Effect.provide(
-            skipTriggers(Fields.restore(collections, selected[0]!, fields, how), how),
+            skipTriggers(Fields.restore(opened, selected[0]!, fields, how), how),
             clientLayer
           )
         return yield* Effect.provide(
@@ -171,7 +171,7 @@ export const restore = Command.make(
           all,
           location,
           replayed,
-          backup: newName ? { collections, schedules: undefined } : opened
+          backup: newName ? { ...opened, schedules: undefined } : opened
         }
       )
     },

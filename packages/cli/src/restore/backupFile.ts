@@ -6,7 +6,10 @@ import { Backup } from "@distri/core"
 import { Load } from "@distri/rpc/base/Load"
 import * as Sha256 from "@distri/rpc/base/sha256"
 import { FileRecords } from "@distri/database/node/files/fileRecords"
-import { schedulesCollection } from "@distri/database/node/replica/systemCollections"
+import {
+  outputsCollection,
+  schedulesCollection
+} from "@distri/database/node/replica/systemCollections"
 import * as NodeLoad from "@distri/node/NodeLoad"
 import * as Chunks from "@distri/store/snapshot/Chunks"
 import * as Snapshot from "@distri/store/snapshot/Snapshot"
@@ -116,7 +119,8 @@ export const openCollections = Effect.fnUntraced(function* (file: string, source
     definition: { indexes: definitionOf(stored).indexes },
     documents: read(schedulesCollection, Base.size(stored))
   }
-  return { collections, schedules }
+  const hasOutputs = Tree.get(verified.state.collections, outputsCollection) !== undefined
+  return { collections, schedules, hasOutputs }
 })
 
 /** The record of the collection is in the chunk at `offset`, and its documents follow it. */

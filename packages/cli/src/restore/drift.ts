@@ -81,7 +81,7 @@ export const refuse = Effect.fnUntraced(function* (request: Request) {
 })
 
 /** A sum of fractions depends on the order of its terms. */
-const isClose = (a: number, b: number) =>
+export const isClose = (a: number, b: number) =>
   Math.abs(a - b) <= 1e-12 * Math.max(1000, Math.abs(a), Math.abs(b))
 
 const describe = (wrong: ReadonlyArray<string>) =>

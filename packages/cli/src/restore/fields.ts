@@ -23,6 +23,7 @@ import { note, notFound, plural, reportAll } from "../terminal/Output.ts"
 import { failCommand } from "../terminal/Program.ts"
 import * as Progress from "../terminal/Progress.ts"
 import { grantsAccess } from "../loading/access.ts"
+import type { Opened } from "./backupFile.ts"
 import type * as Filtered from "./filtered.ts"
 import { changesOf, emptyPlan, type Source } from "../loading/plan.ts"
 import * as Preview from "./preview.ts"
@@ -31,7 +32,7 @@ import * as Triggered from "./triggered.ts"
 type Options = Omit<Filtered.Options, "drop" | "keeps">
 
 export const restore = Effect.fnUntraced(function* (
-  backup: ReadonlyArray<Source>,
+  backup: Opened,
   stored: Source,
   fields: ReadonlyArray<string>,
   options: Options
@@ -51,7 +52,12 @@ export const restore = Effect.fnUntraced(function* (
   if (total === 0) return yield* note("there is nothing to change")
   const { checked } = target
   const tool = yield* Triggered.examineFields(
-    { ...(yield* Triggered.list(checked, options)), backup, checked, references: [] },
+    {
+      ...(yield* Triggered.list(checked, backup, options)),
+      backup: backup.collections,
+      checked,
+      references: []
+    },
     changesOf({ ...emptyPlan(source), changed: plan.changed }, { drop: false, keeps: false }),
     paths.map(([field]) => field!)
   )

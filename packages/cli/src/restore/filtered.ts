@@ -68,7 +68,7 @@ export const restore = Effect.fnUntraced(function* (
   if (selected.length === 1 && checked.has(selected[0]!.name))
     yield* checkWriter(selected[0]!.name, options.filter, selected[0]!.documents)
   const plans = yield* Plan.make({ ...options, all, selected, references, upgrade, checked, named })
-  const listed = yield* Triggered.list(checked, options)
+  const listed = yield* Triggered.list(checked, backup, options)
   const { firing, isHistory } = listed
   const { client, part: wanted } = yield* Triggered.examine(
     { ...listed, checked, backup: stored, references, filter: options.filter },

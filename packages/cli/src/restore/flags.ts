@@ -66,6 +66,11 @@ export const restoreFlags = {
     "COLLECTION.NAME",
     "A partial restore fires these triggers even if they count a document again, as an audit log should"
   ),
+  rewinds: listFlag(
+    "rewind",
+    "COLLECTION",
+    "A partial restore overwrites these collections even if triggers may have written them for changes that stay"
+  ),
   unchecked
 }
 

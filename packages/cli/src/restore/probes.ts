@@ -51,14 +51,8 @@ export const trace = Effect.fnUntraced(function* <E>(
   })
 })
 
-type Change = Replay["changes"][number]
-
-/** The changes of an inner list stay in one request. */
-export const replay = (
-  collection: string,
-  all: ReadonlyArray<Change | ReadonlyArray<Change>>,
-  filter?: Fields
-) => probe(all, (batch) => ({ _tag: "Replay", collection, changes: batch.flat() }), filter)
+export const replay = (collection: string, all: Replay["changes"], filter?: Fields) =>
+  probe(all, (changes) => ({ _tag: "Replay", collection, changes }), filter)
 
 /** Each document that differs from the backup, with its version there. */
 export const changesIn = ({ newer, same, source }: Plan) =>

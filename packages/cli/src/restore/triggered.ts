@@ -11,12 +11,13 @@ import { isOffered } from "@distri/core/operator/editing"
 import { listTriggers } from "@distri/core/operator/triggers"
 import type { ReferenceInfo } from "@distri/features/upgrades/DataServices"
 import {
-  changedFields,
+  ListOutputs,
   RestoreDocuments,
   type Rows,
   type TriggerWrite
 } from "@distri/features/admin/services/RestoreServices"
 import { idsAt } from "@distri/functions/references/clearing"
+import { changedFields } from "@distri/functions/transaction/triggerOutputs"
 import { batchMax } from "@distri/store/command/Limits"
 import type { Fields } from "@distri/store/value/Value"
 import * as Arr from "effect/Array"
@@ -26,20 +27,22 @@ import { type Checked, matchesOf } from "../db/dataPath.ts"
 import * as Deletions from "../db/deletions.ts"
 import { failCommand } from "../terminal/Program.ts"
 import * as Drift from "./drift.ts"
-import * as Guarded from "./guarded.ts"
 import * as Plan from "../loading/plan.ts"
 import { replay, trace, type Writes } from "./probes.ts"
+import * as Rewinds from "./rewinds.ts"
+import type { Opened } from "./backupFile.ts"
 import { sparing } from "./sparing.ts"
 import * as Upgrading from "../loading/upgrading.ts"
 
 type Part = ReadonlyArray<Plan.Changes>
 
-/** The triggers that the operator has named, each as `COLLECTION.NAME`. */
-export type Choices = Record<"runTriggers" | "skipTriggers", ReadonlyArray<string>>
+/** What the operator has named: triggers as `COLLECTION.NAME`, and the collections of `--rewind`. */
+export type Choices = Record<"rewinds" | "runTriggers" | "skipTriggers", ReadonlyArray<string>>
 
 export const list = Effect.fnUntraced(function* (
   checked: Checked,
-  { runTriggers, skipTriggers }: Choices
+  { collections, hasOutputs }: Opened,
+  { rewinds, runTriggers, skipTriggers }: Choices
 ) {
   const all = checked.size === 0 ? [] : yield* Client.use(listTriggers)
   const handled = all.filter(({ isHistory }) => !isHistory)
@@ -49,8 +52,12 @@ export const list = Effect.fnUntraced(function* (
     yield* failCommand(
       `this restore fires no trigger "${name}"${names.length > 0 ? `; name one of ${names.join(", ")}` : ""}`
     )
+  for (const name of rewinds.filter((it) => !collections.some((each) => each.name === it)))
+    yield* failCommand(`--rewind names "${name}", but the backup has no such collection`)
   return {
     all,
+    hasOutputs,
+    rewinds,
     /** The collections whose triggers have handlers. */
     firing: Arr.dedupe(handled.map(({ collection }) => collection)),
     isHistory: (name: string) => all.some((each) => each.isHistory && each.name === name),
@@ -73,9 +80,9 @@ interface Request extends Effect.Success<ReturnType<typeof list>> {
 export const examine = Effect.fnUntraced(function* (request: Request, wanted: Part) {
   const client = yield* Client
   if (!(yield* isConcerned(request, wanted))) return { client, part: wanted }
-  const upgrade = yield* Upgrading.make
-  const firing = yield* compareFiring(request, upgrade)
-  const derived = yield* findDerived(request, upgrade, firing, wanted)
+  const compared = yield* compare(request, wanted)
+  const { firing, upgrade } = compared
+  const derived = yield* findDerived(request, compared, wanted)
   const part = yield* Effect.forEach(wanted, (changes) =>
     withoutDerived(upgrade, changes, derived.get(changes.source.name)!)
   )
@@ -85,6 +92,7 @@ export const examine = Effect.fnUntraced(function* (request: Request, wanted: Pa
     yield* refuseCleared(part, changes)
     yield* refuseAppended(request, part, sealed, changes)
   }
+  yield* Rewinds.refuse({ ...request, ...compared, part, outputs: yield* outputsFor(request) })
   return { client: sparing(client, request, part, sealed), part }
 })
 
@@ -97,15 +105,16 @@ export const examineFields = Effect.fnUntraced(function* (
   const client = yield* Client
   if (!(yield* isConcerned(request, [changes]))) return client
   const { name } = changes.source
-  const upgrade = yield* Upgrading.make
-  const derived = yield* findDerived(request, upgrade, yield* compareFiring(request, upgrade), [
-    changes
-  ])
+  const part = [changes]
+  const compared = yield* compare(request, part)
+  const derived = yield* findDerived(request, compared, part)
   for (const [id, { cause, kept, lasting }] of derived.get(name)!)
     for (const field of Arr.intersection([...(kept ?? []), ...lasting], fields))
       return yield* failCommand(
         `triggers derive ${field} of "${id}" of ${name} from changes in ${cause} that would stay, so nothing was restored; leave that document out with --filter, or recompute the field`
       )
+  const outputs = yield* outputsFor(request)
+  yield* Rewinds.refuse({ ...request, ...compared, part, fields, outputs })
   return sparing(client, request, [], new Set())
 })
 
@@ -131,26 +140,32 @@ interface Dependency {
 
 type Derived = Map<string, Dependency>
 
-const compareFiring = ({ backup, checked, firing }: Request, upgrade: Upgrading.Upgrade) =>
-  Effect.forEach(firing, (name) => {
+/** Compares each collection that has triggers with the backup, and follows the cascades of the restore's deletes. */
+const compare = Effect.fnUntraced(function* ({ backup, checked, firing }: Request, part: Part) {
+  const upgrade = yield* Upgrading.make
+  const plans = yield* Effect.forEach(firing, (name) => {
     const absent = { name, definition: {}, count: 0, documents: Stream.empty }
     return Plan.ofAll(checked, upgrade, backup.find((each) => each.name === name) ?? absent)
   })
+  const { isDeleted } = yield* Deletions.follow(
+    checked,
+    part.map(({ remove, source }) => ({ collection: source.name, ids: [...remove] })),
+    (name, id) => part.some(({ replace, source }) => source.name === name && replace.has(id))
+  )
+  const stays = (name: string, id: string) => !Plan.restores(part, name, id) && !isDeleted(name, id)
+  return { firing: plans, isDeleted, stays, upgrade }
+})
+type Comparison = Effect.Success<ReturnType<typeof compare>>
+
+const outputsFor = ({ hasOutputs }: Request) =>
+  hasOutputs ? Client.use(({ call }) => call(ListOutputs, undefined)) : Effect.undefined
 
 const findDerived = Effect.fnUntraced(function* (
   request: Request,
-  upgrade: Upgrading.Upgrade,
-  firing: ReadonlyArray<Plan.Plan>,
+  { firing, isDeleted }: Comparison,
   part: Part
 ) {
   const found = new Map<string, Derived>(part.map(({ source }) => [source.name, new Map()]))
-  const changesOf = (name: string) => part.find(({ source }) => source.name === name)
-  const targets = part.flatMap(({ count, source }) => (count > 0 ? source.name : []))
-  const { isDeleted } = yield* Deletions.follow(
-    request.checked,
-    part.map(({ remove, source }) => ({ collection: source.name, ids: [...remove] })),
-    (name, id) => changesOf(name)?.replace.has(id) === true
-  )
   for (const plan of firing) {
     const { newer, same, source } = plan
     const { name } = source
@@ -197,14 +212,6 @@ const findDerived = Effect.fnUntraced(function* (
       visit(remaining(undo), remaining(redo))
     )
     yield* refuseRows(part, name, undoneRows, replayedRows)
-    const lasts = (id: string) => stays(id) && !isDeleted(name, id)
-    for (const write of yield* Guarded.findWrites(upgrade, plan, lasts, targets)) {
-      const { replace, same: untouched } = changesOf(write.collection)!
-      // Then the trigger has written another document, as when it takes the next free voucher.
-      const ids = write.isGuarded && untouched.has(write.id) ? replace : [write.id]
-      for (const id of ids)
-        update({ ...write, id }, (it) => (it.lasting = Arr.union(it.lasting, write.named)))
-    }
   }
   return found
 })

@@ -163,7 +163,7 @@ const besideTriggers = Effect.fnUntraced(function* (
   options: Options
 ) {
   const { all, backup, drop, onConflict } = options
-  const listed = yield* Triggered.list(checked, options)
+  const listed = yield* Triggered.list(checked, backup, options)
   const { all: triggers, isHistory } = listed
   const references = triggers.length === 0 ? [] : yield* listReferences
   const ordered = Plan.inOrder(new Map(given.map((each) => [each.name, each])), references)

@@ -27,32 +27,24 @@ const lifecycle = [{ status: "draft" }, { status: "sent" }, { status: "paid" }]
 
 const kinds: Record<string, Kind> = {
   optional,
-  zero: { fields: { n: Int }, steps: [{ n: 0 }], isDue: ({ n }) => n === 0 },
-  default: {
-    fields: { n: Int.pipe(Schema.withConstructorDefault(Effect.succeed(-1))) },
-    isDue: ({ n }) => n === -1
-  },
   "nested text": {
     fields: { head: Struct({ code: NullOr(Schema.NonEmptyString) }) },
     steps: [{ head: { code: null } }],
     isDue: ({ head }) => head.code === null,
     numbered: (n) => ({ head: { code: `INV-${n}` } })
   },
-  "two fields": {
-    fields: { n: optionalKey(Int), code: optionalKey(_id) },
-    isDue: ({ code, n }) => !n && !code,
-    numbered: (n) => ({ n, code: `INV-${n}` })
-  },
   "past status": {
     fields: { n: optionalKey(Int), status },
     steps: lifecycle,
     isDue: (after) => !after.n && after.status === "sent"
   },
-  "change of status": {
-    fields: { n: optionalKey(Int), status },
-    steps: lifecycle,
-    isDue: (after, before) => before?.status === "draft" && after.status === "sent"
+  "value that the schema does not reveal": {
+    fields: { code: _id },
+    steps: [{ code: "unnumbered" }],
+    isDue: ({ code }) => code === "unnumbered",
+    numbered: (n) => ({ code: `INV-${n}` })
   },
+  "move to another tenant": { ...optional, steps: [{}, { tenant: "b" }] },
   "other collection": {
     fields: {},
     isDue: (after) => Effect.map(db(Numbers).get(after._id), Option.isNone),
@@ -86,17 +78,15 @@ const start = Effect.fnUntraced(function* (kind: Kind) {
           : `db update invoices ${id} ${JSON.stringify(step)}`
       )
     )
-  for (const id of ["a", "b"])
-    yield* Effect.andThen(
-      node.succeed(`db add tenants {"_id":"${id}","last":0}`),
-      invoice(`${id}1`)
-    )
+  for (const id of ["a", "b"]) yield* node.succeed(`db add tenants {"_id":"${id}","last":0}`)
+  for (const id of ["a1", "b1"]) yield* invoice(id)
   yield* node.succeed(`backup ${file}`)
   const counters = Effect.map(node.json("db find tenants"), (all) => all.map(({ last }) => last))
-  return { ...node, counters, invoice, restore: `restore ${file}` }
+  return { ...node, counters, file, invoice, restore: `restore ${file}` }
 })
 
-const derived = /triggers derive .*"a" of tenants from changes in invoices .* nothing was restored/
+const derived =
+  /may have written last of "a" of tenants for changes in invoices .* nothing was restored.*--rewind tenants/
 
 for (const [name, kind] of Object.entries(kinds))
   it.live(`[BK42] a counter is not rewound while a newer invoice stays: ${name}`, () =>
@@ -130,14 +120,34 @@ it.live("[BK42] the counter of another tenant is restored, and so is another fie
   })
 )
 
-it.live("[BK42] a change that has taken no number does not stop the restore of a counter", () =>
+it.live(
+  "[BK42] --rewind restores a counter for which the change that stays has taken no number",
+  () =>
+    Effect.gen(function* () {
+      const fields = { ...optional.fields, note: optionalKey(_id) }
+      const { counters, error, restore, succeed } = yield* start({ ...optional, fields })
+      yield* succeed(`db update invoices a1 {"note":"x"}`)
+      yield* succeed(`db update tenants a {"last":9}`)
+      const line = `${restore} --collection tenants --on-conflict replace`
+      assert.match(yield* error(line), derived)
+      assert.match(yield* error(`${line} --rewind tenant`), /has no such collection/)
+      yield* succeed(`${line} --rewind tenants`)
+      assert.deepEqual(yield* counters, [1, 1])
+    })
+)
+
+it.live("[BK42] with a backup that has no record of outputs, every field is in doubt", () =>
   Effect.gen(function* () {
-    const fields = { ...optional.fields, note: optionalKey(_id) }
-    const { counters, restore, succeed } = yield* start({ ...optional, fields })
-    yield* succeed(`db update invoices a1 {"note":"x"}`)
-    yield* succeed(`db update tenants a {"last":9}`)
-    yield* succeed(`${restore} --collection tenants --on-conflict replace`)
-    assert.deepEqual(yield* counters, [1, 1])
+    const { error, file, invoice, restore, succeed } = yield* start(optional)
+    const origin = yield* startNode()
+    yield* origin.succeed(`db add tenants {"_id":"b","last":1}`)
+    yield* origin.succeed(`backup ${file}-old`)
+    yield* succeed(`db update tenants b {"name":"x"}`)
+    yield* invoice("a2")
+    const flags = "--collection tenants --field name --yes"
+    const doubt = /name of "b" .*has no record of what they write.*--rewind tenants/
+    assert.match(yield* error(`${restore}-old ${flags}`), doubt)
+    yield* succeed(`${restore} ${flags}`)
   })
 )
 
@@ -164,6 +174,6 @@ it.live("[BK42] a voucher that a newer order has taken does not become free agai
       yield* node.succeed(`db add vouchers {"_id":"${id}","isUsed":false}`)
     yield* Effect.all([node.succeed(`backup ${file}`), node.succeed("db add orders {}")])
     const line = `restore ${file} --collection vouchers --on-conflict replace`
-    assert.match(yield* node.error(line), /triggers derive "v" of vouchers/)
+    assert.match(yield* node.error(line), /may have written isUsed of "v" of vouchers/)
   })
 )

@@ -186,14 +186,14 @@ it.live("[BK41] a partial restore leaves out what has expired since the backup",
       yield* origin.succeed(line)
     yield* succeed(add("newer", 1, 2999))
     for (const flags of ["--on-conflict keep", "--on-conflict replace", "--filter {} --yes"]) {
-      const { stderr } = yield* succeed(`restore ${file} --collection holds ${flags}`)
+      const line = `restore ${file} --collection holds --rewind holds`
+      const { stderr } = yield* succeed(`${line} ${flags}`)
       assert.include(stderr, "holds: 2 expired documents")
       const ids = (yield* json("db find holds")).map((each) => each._id)
       assert.deepEqual(ids, ["c", "newer"], flags)
       yield* succeed("db delete holds c")
     }
-    // A dry run also tries "newer" under another id (BK42).
-    assert.deepEqual([...noted], ["newer", "99999", "c"])
+    assert.deepEqual([...noted], ["newer", "c"])
     yield* succeed(`restore ${file} --collection holds --as copy`)
     assert.lengthOf(yield* json("db find copy"), 3)
   })

@@ -75,6 +75,13 @@ test(
         ]
       }
     ])
+    const { _id: _, ...output } = (yield* stored("distri--trigger-outputs-v1"))[0]!
+    assert.deepEqual(output, {
+      source: "orders",
+      collection: "amounts",
+      kind: "added",
+      link: ["shop", "_id"]
+    })
     const { _id, at, ...entry } = (yield* stored("order-history"))[0]!
     assert.match(_id as string, /^[\da-z]{18}-\w{12}-000000001$/)
     assert.deepEqual(entry, {

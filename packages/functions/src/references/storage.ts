@@ -15,7 +15,8 @@ import * as Tree from "@distri/store/tree/Tree"
 import * as Collection from "@distri/database/collection/Collection"
 import type { Edge, References } from "@distri/database/node/references/references"
 import { systemPrefix } from "@distri/database/node/replica/systemCollections"
-import { getStored, noCorrection, scan, type Source } from "../stored/scan.ts"
+import { allIn } from "../stored/records.ts"
+import { getStored, type Source } from "../stored/scan.ts"
 
 export const markerId = "marker"
 
@@ -118,21 +119,12 @@ export const begunIn = (source: Source): Effect.Effect<ReadonlyArray<string>> =>
   })
 }
 
-const records = new WeakMap<Kept, ReadonlyArray<Remainder>>()
+const withoutMarker = memoize((all: ReadonlyArray<Remainder>) =>
+  all.filter(({ _id }) => _id !== markerId)
+)
 
 /** All remainders, or all notices (`notices.ts`), by the `name` of their collection. */
-export const recordsIn = (
-  source: Source,
-  name: string
-): Effect.Effect<ReadonlyArray<Remainder>> => {
-  const kept = keptIn(source.state, name)
-  if (kept === undefined || records.has(kept)) return Effect.succeed(records.get(kept!) ?? [])
-  const all: Array<Remainder> = []
-  const reading = scan(source, noCorrection, { collection: name, filter: {} }, ({ document }) => {
-    if (document._id !== markerId) all.push(document as Remainder)
-  })
-  return Effect.map(reading, () => {
-    records.set(kept, all)
-    return all
-  })
-}
+export const recordsIn = (source: Source, name: string): Effect.Effect<ReadonlyArray<Remainder>> =>
+  keptIn(source.state, name)
+    ? Effect.mapEager(allIn<Remainder>(source, name), withoutMarker)
+    : Effect.succeed([])

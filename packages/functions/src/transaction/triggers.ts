@@ -45,6 +45,7 @@ import { upgraded } from "../stored/upgraded.ts"
 import type { Applied } from "./apply.ts"
 import { actionOf, addEntry, type Changed } from "./history.ts"
 import type { Transaction } from "./Transaction.ts"
+import * as Outputs from "./triggerOutputs.ts"
 
 /** Aborts a transaction. An operator gets its message. */
 export class TriggerFailed extends Error {
@@ -209,16 +210,28 @@ export class TriggerQueue {
       const key = keyOf(steps[0]!.change, trigger)
       if (this.#waiting.get(key) === pending) this.#waiting.delete(key)
       const changed = yield* netChangeOf(source, steps)
-      if (!changed || !on.includes(actionOf(changed.before, changed.after))) continue
-      if (chain.length > depthMax) return yield* tx.abort(loopOf(chain))
-      this.#chain = [...chain, trigger]
-      this.#isForeign = changed.isForeign
-      this.documents = [changed.before, changed.after]
-      const by = changed.isForeign ? { service: cascadeService } : author
-      const running = history
-        ? addEntry(tx, history, changed, by)
-        : runHandler(trigger, changed, by, contextFor(trigger))
-      yield* Effect.catchCause(running, (cause) => this.#fail(trigger, changed.id, cause, context))
+      if (!changed) continue
+      const start = tx.changes.length
+      if (on.includes(actionOf(changed.before, changed.after))) {
+        if (chain.length > depthMax) return yield* tx.abort(loopOf(chain))
+        this.#chain = [...chain, trigger]
+        this.#isForeign = changed.isForeign
+        this.documents = [changed.before, changed.after]
+        const by = changed.isForeign ? { service: cascadeService } : author
+        const running = history
+          ? addEntry(tx, history, changed, by)
+          : runHandler(trigger, changed, by, contextFor(trigger))
+        yield* Effect.catchCause(running, (cause) =>
+          this.#fail(trigger, changed.id, cause, context)
+        )
+      }
+      if (!history)
+        yield* Outputs.record(
+          tx,
+          source.collection,
+          changed,
+          tx.changes.slice(start) as Array<Change>
+        )
     }
   }
 

@@ -134,9 +134,10 @@ const command = Effect.fnUntraced(function* (
   let line = given
   let preview = yield* run.cloud.command(`${line} --dry-run`)
   // Only the triggers of signups may need a choice, and the model expects them to be skipped.
-  for (let asked; (asked = /--skip-trigger (signups\S+)/.exec(preview.stderr));) {
-    if (line.includes(asked[1]!)) return yield* Effect.fail(`asked twice\n${preview.stderr}`)
-    line += ` --skip-trigger ${asked[1]}`
+  // Dry runs reach every write of this program, so a rewind that is only possible is none.
+  for (let asked; (asked = /--skip-trigger signups\S+|--rewind \S+/.exec(preview.stderr));) {
+    if (line.includes(asked[0])) return yield* Effect.fail(`asked twice\n${preview.stderr}`)
+    line += ` ${asked[0]}`
     preview = yield* run.cloud.command(`${line} --dry-run`)
   }
   yield* observe(run, "after a dry run, ")
@@ -150,7 +151,11 @@ const command = Effect.fnUntraced(function* (
     return yield* Effect.fail(`rejected, although it is ${reasons.join() || "valid"}\n${stderr}`)
   if (preview.ok !== ok)
     return yield* Effect.fail(`the dry run disagrees\n${preview.stderr}\n${stderr}`)
-  const counts = (run.tally[name] ??= { accepted: 0, rejected: 0, deferred: 0 })
+  const counts = (run.tally[line.includes("--rewind") ? "restore, with --rewind" : name] ??= {
+    accepted: 0,
+    rejected: 0,
+    deferred: 0
+  })
   counts[ok ? "accepted" : "rejected"] += 1
 })
 

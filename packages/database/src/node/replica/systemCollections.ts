@@ -17,6 +17,9 @@ export const boundsCollection = `${systemPrefix}bounds-v1`
 /** The triggers that are in force (`triggerRecords.ts`). */
 export const triggersCollection = `${systemPrefix}triggers-v1`
 
+/** What triggers have written (`functions/transaction/triggerOutputs.ts`). */
+export const outputsCollection = `${systemPrefix}trigger-outputs-v1`
+
 /** The releases that declare each collection (`features/declarations/records.ts`). */
 export const declarationsCollection = `${systemPrefix}declarations-v1`
 

@@ -9,6 +9,7 @@ import * as Schema from "effect/Schema"
 import * as Struct from "effect/Struct"
 import type * as Types from "effect/Types"
 import { FieldsSchema, operatorNames } from "@distri/store/command/Command"
+import { pageMax } from "@distri/store/command/Limits"
 import { InvalidCommand } from "@distri/store/command/Refusal"
 import { compile } from "@distri/store/filter/compile"
 import * as Filter from "@distri/store/filter/Filter"
@@ -21,6 +22,7 @@ import { fieldOf } from "@distri/database/collection/upgrades/differences"
 import { Database } from "@distri/database/node/Database"
 import {
   isSystemCollection,
+  outputsCollection,
   schedulesCollection
 } from "@distri/database/node/replica/systemCollections"
 import type { Trigger } from "@distri/database/node/triggers/triggers"
@@ -32,10 +34,11 @@ import { Cascades } from "@distri/functions/references/storage"
 import { noCorrection, scan, sourceOf } from "@distri/functions/stored/scan"
 import type { Applied } from "@distri/functions/transaction/apply"
 import { CurrentTransaction, type Transaction } from "@distri/functions/transaction/Transaction"
+import { changedFields, type Output } from "@distri/functions/transaction/triggerOutputs"
 import { TriggerWrites } from "@distri/functions/transaction/triggers"
 import type { EditByFilter, EditDocuments, EditRefused } from "../services/BulkEditServices.ts"
 import {
-  changedFields,
+  ListOutputs,
   MeasureRoom,
   type Mode,
   OwnsSchedules,
@@ -46,7 +49,6 @@ import {
   type Rows
 } from "../services/RestoreServices.ts"
 import { unpackAs } from "./unpack.ts"
-import { toStored } from "./wholeDocuments.ts"
 
 type Write = DbWrite["Service"]
 type Request = (typeof RestoreDocuments.payloadSchema)["Type"]
@@ -67,6 +69,7 @@ export const layer = (edit: Edit): Layer.Layer<never, never, Database> =>
   Layer.mergeAll(
     MeasureRoom.toLayer(() => Database.useSync(({ fullness }) => fullness!().room)),
     OwnsSchedules.toLayer(ownsSchedules),
+    ListOutputs.toLayer(() => listOutputs),
     RestoreSchedules.toLayer(restoreSchedules),
     RestoreDocuments.toLayer((request) => restoreDocuments(edit, request))
   )
@@ -219,16 +222,10 @@ export const checkAtomic = (edit: EditByFilter) =>
 /** Triggers read no more of a stored document. */
 const asStored = (document: Fields | undefined) => document && { document, bytes: 0 }
 
-/** A given `after` may be a guess (BK42), so the change gets its defaults, or is left out. An empty one is a delete. */
 export const replay = Effect.fnUntraced(function* (definition: Any, edit: Replay) {
   const [{ host, triggerQueue }, { collection }] = [yield* CurrentTransaction, definition]
-  const completed = (document: Fields = {}) =>
-    "_id" in document ? toStored(definition, document, "operator", undefined) : Effect.undefined
   for (const { after, before, id } of host.triggers.of(collection) ? edit.changes : []) {
-    const guessed = Effect.forEach([before, after], (it) => completed(it))
-    const states = after
-      ? yield* Effect.orElseSucceed(guessed, () => [])
-      : [before, (yield* (yield* DbRead).get(definition, id))?.document]
+    const states = [before, after ?? (yield* (yield* DbRead).get(definition, id))?.document]
     const changes = [{ collection, id, before: asStored(states[0]), after: asStored(states[1]) }]
     triggerQueue.add({ changes, operation: {} } as unknown as Applied, false, false)
     // The queue would join the changes of one document.
@@ -245,6 +242,13 @@ const ownsSchedules = ({ collection, ids }: (typeof OwnsSchedules.payloadSchema)
     Effect.map(({ found }) => found.length > 0),
     Effect.catchTag("CollectionNotFound", () => Effect.succeed(false))
   )
+
+const listOutputs = Effect.flatMap(RawDatabase, ({ documents }) =>
+  documents.read({ collection: outputsCollection }, { limit: pageMax })
+).pipe(
+  Effect.map(({ found }) => found.map(({ document }) => document as Output)),
+  Effect.catchTag("CollectionNotFound", () => Effect.succeed([]))
+)
 
 const pausedBecause = "a restore has not ended; repeat it"
 const progress = ["at", "lastAt", "skipped", "history"] as const

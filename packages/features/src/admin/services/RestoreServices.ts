@@ -1,10 +1,9 @@
 /** The services with which a restore holds back triggers (BK32), measures the room (BK36), and brings back schedules (BK35). */
 import * as Schema from "effect/Schema"
 import { FieldsSchema } from "@distri/store/command/Command"
-import { equals } from "@distri/store/value/Compare"
-import type { Fields } from "@distri/store/value/Value"
 import { ReadError, WriteError } from "@distri/database/protocol/DatabaseError"
 import { Description } from "@distri/database/protocol/Documents"
+import { Output } from "@distri/functions/transaction/triggerOutputs"
 import * as Service from "@distri/rpc/service/Service"
 import { requireCloudKey } from "@distri/rpc/request/Access"
 import { EditDocuments, EditRefused } from "./BulkEditServices.ts"
@@ -41,9 +40,6 @@ const Rows = Schema.Struct({
   parents: Schema.Array(Named)
 })
 export type Rows = typeof Rows.Type
-
-export const changedFields = (before: Fields, after: Fields) =>
-  Object.keys({ ...before, ...after }).filter((name) => !equals(before[name], after[name]))
 
 /**
  * A `probe` is a dry run that leaves no draft, and lists the writes of triggers even if it is refused. A `replay` takes a
@@ -119,6 +115,14 @@ export class OwnsSchedules extends Service.make("distri/OwnsSchedules", {
   error: ReadError
 }) {}
 
+/** What triggers have ever written. */
+export class ListOutputs extends Service.make("distri/ListOutputs", {
+  callers: requireCloudKey,
+  repeat: "read",
+  success: Schema.Array(Output),
+  error: ReadError
+}) {}
+
 /** What documents may still take of each limit of the database. */
 export class MeasureRoom extends Service.make("distri/MeasureRoom", {
   callers: requireCloudKey,
@@ -134,5 +138,6 @@ export const restoreServices = [
   RestoreDocuments,
   RestoreSchedules,
   OwnsSchedules,
+  ListOutputs,
   MeasureRoom
 ] as const
