@@ -45,6 +45,9 @@ export const spend = (cost: number): void => {
 /** Whether the current step has used up its budget and should pause. @category predicates */
 export const shouldYield = (): boolean => budget.left <= 0
 
+/** What the current step may still spend. @category running */
+export const budgetLeft = (): number => budget.left
+
 /** @category guards */
 export const isPaused = <A>(work: Work<A>): work is Paused<A> => work instanceof Paused
 

@@ -8,8 +8,8 @@ import type * as Fiber from "effect/Fiber"
 import type { Scheduler } from "effect/Scheduler"
 import type { Run } from "./ownRun.ts"
 
-/** Covers the writes that fit into a serial entry. The clock does not count yet, or a garbage collection would decide. */
-const ordinaryYields = 3
+/** What a fast CPU takes for the steps between two yields, with their reads and writes by id. */
+const yieldMs = 1
 /** So that an endless loop also yields under a frozen clock. */
 const skippedYieldsMax = 64
 
@@ -22,6 +22,7 @@ export class SerialScheduler implements Scheduler {
     this.#inner = inner
     this.#run = run
     this.executionMode = this.#inner.executionMode
+    run.host.timeshare.beginSlot(run.meter.task)
   }
 
   makeDispatcher() {
@@ -37,7 +38,7 @@ export class SerialScheduler implements Scheduler {
     const yields = currentOpCount / cache.maxOpsBeforeYield
     if (hasPaused || yields < 1 || yields > skippedYieldsMax) return false
     if (!Number.isInteger(yields)) return true
-    if (yields <= ordinaryYields && !host.timeshare.isBulk(meter.task)) return true
-    return host.timeshare.mayRead(meter.task, undefined, /* hasSlot */ true)
+    meter.task.slotWorkMs += yieldMs
+    return host.timeshare.mayKeepSlot(meter.task)
   }
 }

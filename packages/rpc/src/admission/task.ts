@@ -16,6 +16,9 @@ export class Task {
   readonly service: string
   /** The time for which it has had the thread. */
   ms = 0
+  /** When its last run in a slot began, and how long that run's work so far takes on a fast CPU (FN68). */
+  slotSinceMs = -Infinity
+  slotWorkMs = 0
   /** How many of its fibers wait for the thread. */
   waiting = 0
   /**

@@ -33,6 +33,8 @@ const sliceMs = 20
 /** A task that has taken this much is long. */
 const longMs = 10
 export const bulkMs = 2
+/** A run in a slot is judged by its work, as long as the clock shows at most so many times as much. */
+const slownessMax = 20
 /**
  * The time for long work in this turn, after the rest of the turn has taken `otherMs`. If turns are long anyway, a
  * fixed time would starve it.
@@ -168,20 +170,34 @@ export class Timeshare {
     return true
   }
 
-  /**
-   * Whether `task` may go on with a read. If not, it has to `wait`. A mutation that `hasSlot` would lose its place in
-   * the serial order, so unless it is heavy, it gets `longMs`, even at the end of a slice (FN68).
-   */
-  mayRead(task: Task, nowMs = this.nowMs(), hasSlot = false): boolean {
-    if (this.#usedMs >= sliceMs + (hasSlot ? longMs : 0)) return false
+  /** Whether `task` may go on with a read. If not, it has to `wait`. */
+  mayRead(task: Task, nowMs = this.nowMs()): boolean {
+    if (this.#usedMs >= sliceMs) return false
     const frame = this.#frame?.task === task ? this.#frame : undefined
     const stretchMs = frame === undefined ? 0 : nowMs - frame.startMs - frame.innerMs
     if (frame?.isChosen !== true && this.mustRest(task, nowMs)) return false
     if (stretchMs < bulkMs) return true
-    if (task.ms + stretchMs > longMs) return false
-    return hasSlot
-      ? !this.#credits.isHeavy(task.party, nowMs)
-      : this.#credits.isLight(task.party, nowMs)
+    return task.ms + stretchMs <= longMs && this.#credits.isLight(task.party, nowMs)
+  }
+
+  /** A run of `task` begins in a slot of the serial order. */
+  beginSlot(task: Task): void {
+    task.slotSinceMs = this.nowMs()
+    task.slotWorkMs = 0
+  }
+
+  /**
+   * Like `mayRead`, for a run in a slot (FN68). A pause would cost it the slot, and on a busy document further runs.
+   * So its limits count work: by the clock, a slow CPU would make every mutation long, and spend its time on reruns.
+   * The clock still decides for a user beyond a fair share, who pays for the reruns.
+   */
+  mayKeepSlot(task: Task, nowMs = this.nowMs()): boolean {
+    const { party, slotSinceMs } = task
+    const clockMs = nowMs - slotSinceMs
+    if (clockMs < bulkMs) return true
+    const isUnfair = isUser(party) && this.#credits.isHeavy(party, nowMs, clockMs)
+    const ms = isUnfair ? clockMs : workMsOf(task, clockMs)
+    return ms < bulkMs || (ms <= longMs && !this.#credits.isHeavy(party, nowMs))
   }
 
   /** Undefined if the handler of `task` may start now. Otherwise waits until it may. */
@@ -218,6 +234,11 @@ export class Timeshare {
   spend(ms: number): void {
     this.#usedMs += ms
     if (this.#usedMs >= sliceMs) this.#schedule()
+  }
+
+  /** Counts towards the share of its party a time for which `task` has made the writes of others wait. */
+  chargeHold(task: Task, ms: number): void {
+    this.#credits.charge(task.party, ms, this.nowMs())
   }
 
   #charge(task: Task, ms: number, nowMs: number): void {
@@ -264,13 +285,19 @@ export class Timeshare {
       const ms = Math.max(nowMs - startMs, this.#usedMs - usedMs, itemMinMs)
       this.#queue.charge(ms)
       this.#usedMs = usedMs + ms
-      if (ms >= bulkMs || this.isBulk(waiter.task, nowMs)) bulkUsedMs += ms
+      if (this.#wasBulk(waiter.task, startMs, ms)) bulkUsedMs += ms
     }
     // So that a small read need not wait behind the large ones that have used up this slice.
     this.#usedMs = 0
     this.#isScheduled = false
     if (this.#queue.has(mayGo)) this.#schedule()
     else if (this.#waiters > 0) this.#scheduleAfterRest()
+  }
+
+  /** A run in a slot counts by its work. Otherwise a slow CPU would end the turn, and its log entry, after each one. */
+  #wasBulk(task: Task, startMs: number, ms: number): boolean {
+    if (task.slotSinceMs < startMs) return ms >= bulkMs || this.isBulk(task, startMs + ms)
+    return workMsOf(task, ms) >= bulkMs || this.#credits.isHeavy(task.party, startMs + ms)
   }
 
   #scheduleAfterRest(): void {
@@ -282,6 +309,10 @@ export class Timeshare {
     })
   }
 }
+
+/** What counts of the `clockMs` for which `task` has run in its slot. Only the clock shows a handler's own computing. */
+const workMsOf = ({ slotWorkMs }: Task, clockMs: number) =>
+  Math.min(clockMs, Math.max(slotWorkMs, clockMs / slownessMax))
 
 const leave = (waiter: Waiter) => {
   const { go, task } = waiter

@@ -17,6 +17,17 @@ export interface PacedReads {
   ) => Effect.Effect<A>
 }
 
+/** What a fast CPU takes to begin a read, and for a unit of `Work`. */
+const [readMs, unitMs] = [0.05, 1e-5]
+
+const countedFor =
+  <A>(task: Task, begin: () => Work.Work<A>) =>
+  () => {
+    const work = begin()
+    task.slotWorkMs += readMs + unitMs * (Work.stepCost - Work.budgetLeft())
+    return work
+  }
+
 export const make = (timeshare: Timeshare): PacedReads => {
   const step = <A>(begin: () => Work.Work<A>, startMs: number) => {
     const work = Work.step(begin)
@@ -39,8 +50,9 @@ export const make = (timeshare: Timeshare): PacedReads => {
 
   const runEager: PacedReads["runEager"] = (begin, task, hasSlot) => {
     const nowMs = timeshare.nowMs()
-    if (!timeshare.mayRead(task, nowMs, hasSlot)) return enqueue(task, begin)
-    const work = timeshare.run(task, () => step(begin, nowMs))
+    const mayGoOn = hasSlot ? timeshare.mayKeepSlot(task, nowMs) : timeshare.mayRead(task, nowMs)
+    if (!mayGoOn) return enqueue(task, begin)
+    const work = timeshare.run(task, () => step(hasSlot ? countedFor(task, begin) : begin, nowMs))
     return Work.isPaused(work) ? enqueue(task, work.resume) : Effect.succeed(work)
   }
 

@@ -415,7 +415,7 @@ export interface ReplicaReader {
   readonly onChanges: (listener: ChangeListener) => void
   /**
    * For work that may read documents. It may begin in this call. Only an engine that keeps them lets it fail.
-   * `slot` is that of an engine, or else as `hasSlot` of `Timeshare.mayRead`.
+   * `slot` is that of an engine, or else whether the task has the leader's (`Timeshare.mayKeepSlot`).
    */
   readonly run: <A>(
     begin: () => Work.Work<A>,

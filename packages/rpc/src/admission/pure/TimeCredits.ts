@@ -62,9 +62,10 @@ export class TimeCredits {
     return nowMs >= this.#allLightAtMs || this.#creditOf(party, nowMs) >= burstMs / 2
   }
 
-  isHeavy(party: string, nowMs: number): boolean {
-    if (nowMs >= this.#allLightAtMs) return false
-    return this.#hasCompany(party, nowMs) && this.#creditOf(party, nowMs) < 0
+  /** `runningMs` is time that the party is taking now, and that has not been charged yet. */
+  isHeavy(party: string, nowMs: number, runningMs = 0): boolean {
+    if (nowMs >= this.#allLightAtMs && runningMs < burstMs / 2) return false
+    return this.#hasCompany(party, nowMs) && this.#creditOf(party, nowMs) < runningMs
   }
 
   #hasCompany(party: string, nowMs: number): boolean {

@@ -1,0 +1,72 @@
+/** A slow CPU costs mutations time, but no reruns. Only much work, or a very long time, ends a serial run. */
+import { assert } from "@effect/vitest"
+import * as Clock from "effect/Clock"
+import * as Effect from "effect/Effect"
+import { compute } from "../../../harness/simulated.ts"
+import { bodyOf, type Cloud, items, many, test } from "./mutations.ts"
+
+const search = Effect.suspend(() => items.find({ filter: { code: "x" } }))
+const addTea = bodyOf(items.add({ _id: "tea", count: 0 }))
+
+/** 16 callers increment one counter. Most calls make 3 searches, and every fourth makes 30. */
+const sell = Effect.fnUntraced(function* (cloud: Cloud, searchMs: number) {
+  let runs = 0
+  const [short, long] = [3, 30].map((searches) =>
+    cloud.run(
+      function* () {
+        runs += 1
+        const { count } = yield* items.getOrFail("tea")
+        yield* Effect.replicateEffect(Effect.andThen(compute(searchMs), search), searches)
+        yield* items.update("tea", { set: { count: count + 1 } })
+      },
+      { timeout: "60 seconds" }
+    )
+  )
+  const startMs = yield* Clock.currentTimeMillis
+  yield* many(16, Effect.all([short!, long!, short!, short!]))
+  return { runs, ms: (yield* Clock.currentTimeMillis) - startMs }
+})
+
+for (const size of [1, 3])
+  test(
+    `[FN68] at a tenth of the speed, each mutation runs once, in at most ten times the time, on ${size} nodes`,
+    function* (cloud) {
+      yield* cloud.run(addTea)
+      const [fast, slow] = [yield* sell(cloud, 0.2), yield* sell(cloud, 2)]
+      assert.deepEqual([fast.runs, slow.runs], [64, 64])
+      assert.isAtMost(slow.ms, 10 * fast.ms)
+      assert.equal(yield* cloud.countOf("tea"), 128)
+    },
+    { size }
+  )
+
+/** The longest time for which a mutation that repeats `step` keeps a timer from firing. */
+const stallOf = Effect.fnUntraced(function* (
+  cloud: Cloud,
+  step: Effect.Effect<unknown, unknown, unknown>,
+  count: number
+) {
+  let [lastMs, stallMs] = [yield* Clock.currentTimeMillis, 0]
+  const tick = Effect.map(Clock.currentTimeMillis, (nowMs) => {
+    stallMs = Math.max(stallMs, nowMs - lastMs)
+    lastMs = nowMs
+  })
+  const body = bodyOf(Effect.replicateEffect(step, count, { discard: true }))
+  yield* Effect.raceFirst(cloud.run(body), Effect.forever(Effect.delay(tick, 1)))
+  yield* tick
+  return stallMs
+})
+
+const scan = Effect.suspend(() => items.count({ shelf: "x" }))
+
+for (const [name, step, count, stallMaxMs] of [
+  ["many searches", Effect.andThen(compute(0.1), search), 900, 25],
+  ["a few large searches", Effect.andThen(compute(2), scan), 50, 40],
+  ["many steps", compute(0.002), 50_000, 25],
+  ["a long computation between a few searches", Effect.andThen(compute(20), search), 40, 250]
+] as const)
+  test(`[FN68] a mutation with ${name} lets timers run`, function* (cloud) {
+    const text = "x".repeat(100)
+    yield* cloud.stored.addAll(Array.from({ length: 500 }, () => ({ count: 0, text })))
+    assert.isBelow(yield* stallOf(cloud, step, count), stallMaxMs)
+  })
