@@ -94,6 +94,7 @@ class Groups {
     this.isDue.closeUnsafe()
     const isAhead = this.#writing.size > 0
     const slots = this.#slots
+    if (slots?.isHeld) return undefined
     if (this.#isComputing || (isAhead && (!this.#mayOverlap || slots?.hasWaiters))) return undefined
     if (slots?.hasEntries || (slots?.hasWaiters && (this.#isTurnOfSlots || this.#jobs.size === 0)))
       return this.#nextOfSlots(slots)
@@ -127,6 +128,7 @@ class Groups {
     this.#isTurnOfSlots = false
     const committing = slots.next()
     if (committing === undefined) return void this.isDue.openUnsafe()
+    if (slots.isHeld) return committing
     this.#isComputing = true
     return Effect.onExit(committing, () => {
       this.#isComputing = false

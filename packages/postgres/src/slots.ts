@@ -4,6 +4,7 @@
  * without a second evaluation. That commit is written only on top of the state on which they began (PG80).
  *
  * Nobody waits for a mutation that misses the cache: it loses its slot to the next one, and runs again later (PG88).
+ * The exception is a mutation whose loads would be outdated by then. One of these may hold up each batch (`hold.ts`).
  */
 import type { ExternalSlot, SerialOrder } from "@distri/log/protocol/ExternalDocuments"
 import type { Applied } from "@distri/store/apply/apply"
@@ -18,6 +19,7 @@ import * as Commit from "./commit.ts"
 import type { SerialCommitter } from "./committer.ts"
 import type { Follower, Head } from "./follower.ts"
 import { Distrust, type Guess, Guesses } from "./guesses.ts"
+import { Hold } from "./hold.ts"
 import type { Prepared } from "./prepare.ts"
 import type { Publisher } from "./publisher.ts"
 import * as Residents from "./residents.ts"
@@ -48,11 +50,18 @@ interface Batch {
   bytes: number
 }
 
-/** Takes its slot, if there is one, and runs until it pauses. */
-type Waiter = () => void
+interface Waiter {
+  /** Takes its slot, if there is one, and runs until it pauses. */
+  readonly go: () => void
+  readonly isBulk: () => boolean
+  /** Present if it keeps its slot while it loads. */
+  readonly hold: Hold | undefined
+}
 
-/** After this long a batch takes no more mutations, so that the event loop runs. */
-const batchMaxMs = 20
+/** After this long the event loop runs, and the batch usually commits. */
+const sliceMs = 20
+/** A slow CPU gets more slices to reach this many entries, or it would spend its time on commits. */
+const [entriesMin, slicesMax] = [16, 8]
 const batchMaxBytes = 4 * 1024 * 1024
 const entriesMax = 512
 
@@ -63,11 +72,14 @@ export class Slots implements SerialOrder {
   /** Whether a commit of this node is in progress, after which there may be a streak. */
   isCommitting = () => false
   readonly #node: Node
-  /** In the order of their arrival, each with its `isBulk`. */
-  readonly #waiters = new Map<Waiter, () => boolean>()
+  /** In the order of their arrival. */
+  readonly #waiters = new Set<Waiter>()
   readonly #distrust = new Distrust()
   #open: Batch | undefined
   #writing: Batch | undefined
+  /** The calls of `next` for the open batch so far, and the one hold that it may have. */
+  #slices = 0
+  #hold: Hold | undefined
   #appended = 0
   #isStopped = false
 
@@ -79,11 +91,13 @@ export class Slots implements SerialOrder {
 
   readonly guessesKeys = () => !this.#distrust.hasKeys()
 
-  readonly awaitSlot = (isBulk: () => boolean, hasLoaded: boolean) =>
+  readonly awaitSlot = (isBulk: () => boolean, hasLoaded: boolean, keepsSlot = false) =>
     Effect.callback<ExternalSlot | undefined>((resume) => {
       if (this.#isStopped) return resume(Effect.undefined)
-      const waiter = () => resume(Effect.succeed(this.#takeSlot(hasLoaded)))
-      this.#waiters.set(waiter, isBulk)
+      const hold = keepsSlot ? new Hold(this.onDue) : undefined
+      const go = () => resume(Effect.succeed(this.#takeSlot(hasLoaded, hold)))
+      const waiter = { go, isBulk, hold }
+      this.#waiters.add(waiter)
       this.onDue()
       return Effect.sync(() => this.#waiters.delete(waiter))
     })
@@ -100,6 +114,11 @@ export class Slots implements SerialOrder {
     return (this.#open?.entries.length ?? 0) > 0
   }
 
+  /** While this is true, no other slot and no commit may begin. */
+  get isHeld(): boolean {
+    return this.#hold?.isOn === true
+  }
+
   /** Ends the slots of paused mutations, because another commit comes first. */
   close(): void {
     this.#open = undefined
@@ -111,18 +130,29 @@ export class Slots implements SerialOrder {
     this.#isStopped = true
     this.close()
     if (batch !== undefined) Deferred.doneUnsafe(batch.isCommitted, no)
-    for (const waiter of this.#waiters.keys()) waiter()
+    for (const waiter of this.#waiters) waiter.go()
   }
 
-  /** Runs the waiting mutations, and returns their commit, if they have left any entries. */
+  /**
+   * Runs the waiting mutations for one time slice, and returns their commit once the batch is complete. If one of them
+   * holds up the batch, returns the time limit of that hold instead.
+   */
   next(): Effect.Effect<unknown> | undefined {
-    const endMs = performance.now() + batchMaxMs
+    const endMs = performance.now() + sliceMs
+    this.#slices += 1
     for (const waiter of this.#inTurn()) {
+      if (waiter.hold && this.#hold) continue
       this.#waiters.delete(waiter)
-      waiter()
+      waiter.go()
+      if (waiter.hold?.isOn) return (this.#hold = waiter.hold).limit()
       const { bytes = 0, entries = [] } = this.#open ?? {}
-      if (bytes > this.#maxBytes || entries.length >= entriesMax || performance.now() > endMs) break
+      if (bytes > this.#maxBytes || entries.length >= entriesMax) break
+      if (performance.now() <= endMs) continue
+      if (this.#isTooSmall()) return undefined
+      break
     }
+    this.#slices = 0
+    this.#hold = undefined
     if (!this.hasEntries) return undefined
     const batch = (this.#writing = this.#open!)
     this.#open = undefined
@@ -135,18 +165,25 @@ export class Slots implements SerialOrder {
     })
   }
 
+  /** No entry waits for bulk work. */
+  #isTooSmall(): boolean {
+    const count = this.#open?.entries.length ?? 0
+    if (count === 0 || count >= entriesMin || this.#slices >= slicesMax) return false
+    return [...this.#waiters].some(({ isBulk }) => !isBulk())
+  }
+
   /** Bulk work comes last (FA1). The oldest waiter comes first all the same, so that none starves. */
   *#inTurn(): Generator<Waiter> {
-    const [oldest] = this.#waiters.keys()
-    for (const [waiter, isBulk] of this.#waiters) if (waiter === oldest || !isBulk()) yield waiter
-    yield* this.#waiters.keys()
+    const [oldest] = this.#waiters
+    for (const waiter of this.#waiters) if (waiter === oldest || !waiter.isBulk()) yield waiter
+    yield* this.#waiters
   }
 
   get #maxBytes(): number {
     return Math.min(batchMaxBytes, this.#node.limits.workBytes / 8)
   }
 
-  #takeSlot(hasLoaded: boolean): ExternalSlot | undefined {
+  #takeSlot(hasLoaded: boolean, hold: Hold | undefined): ExternalSlot | undefined {
     const { committer, follower, runner } = this.#node
     const nowMs = committer.nowMs()
     if (nowMs === undefined || this.#isStopped) return undefined
@@ -157,16 +194,23 @@ export class Slots implements SerialOrder {
     // A key that is still not in the cache after a run has loaded its keys is a random one.
     const guesses = new Guesses(hasLoaded ? undefined : this.#distrust)
     const reads: SlotReads = { guesses, hasLongScan: false }
+    const isHeldByOther = () => this.isHeld && this.#hold !== hold
     const isLost = () =>
-      this.#open !== batch || batch.state !== before || committer.nowMs() === undefined
+      this.#open !== batch ||
+      batch.state !== before ||
+      isHeldByOther() ||
+      committer.nowMs() === undefined
+    const run = runner.inSlot(reads)
     const appended = this.#appended
-    const committing = batch.entries.length === 0 ? yes : Deferred.await(batch.isCommitted)
+    const isFirst = batch.entries.length === 0
+    const committing = isFirst ? yes : Deferred.await(batch.isCommitted)
     return {
       before,
       time: Math.max(before.time, nowMs) as LogTime,
-      run: runner.inSlot(reads),
+      run: hold?.around(run) ?? run,
       isLost,
-      isOvertaken: () => this.#appended !== appended,
+      isOvertaken: () =>
+        this.#appended !== appended || (isLost() && (!isFirst || this.hasWaiters || this.isHeld)),
       append: (mutations, applied) =>
         isLost() || reads.hasLongScan ? undefined : this.#append(mutations, applied, reads),
       confirm: () => Effect.flatMap(committing, (is) => (is ? this.#verify(reads.guesses.all) : no))

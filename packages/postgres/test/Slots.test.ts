@@ -15,6 +15,7 @@ import { bodyOf, Denied, items, many } from "../../core/test/functions/mutations
 import { withSharedServer } from "../../harness/postgres/sharedServer.ts"
 import * as Engine from "../src/engine.ts"
 import * as Groups from "../src/groups.ts"
+import { Hold } from "../src/hold.ts"
 import { PageCache } from "../src/pageCache.ts"
 import { Run } from "../src/run.ts"
 import * as Server from "../src/server/server.ts"
@@ -80,6 +81,20 @@ for (const resident of [[], ["items"]])
       { resident }
     )
   )
+
+test(
+  "[PG86] slow mutations still share commits",
+  inShop(function* (shop, { sql }) {
+    yield* beginStreak(shop)
+    // Each run takes a whole slice.
+    const now = vi.spyOn(performance, "now").mockImplementation(() => 25 * runs)
+    onTestFinished(() => now.mockRestore())
+    const commits = Effect.map(sql(`select from ${shop.schema}.commits`), (all) => all.length)
+    const before = yield* commits
+    yield* many(32, shop.mutate(next))
+    assert.isBelow((yield* commits) - before, 16)
+  })
+)
 
 test(
   "[PG87] a new id and a new unique key need no load, even to be read back",
@@ -293,6 +308,95 @@ function* take() {
   const taken = yield* items.findOneAndDelete({ code: { $gte: "1" } }, { sort: [["code", 1]] })
   return Option.getOrThrow(taken)._id
 }
+
+/** Makes the mutation of the shop keep its slots: one call of it has to queue for a search. */
+const compete = Effect.fnUntraced(function* (shop: Shop) {
+  const { onReserve, reserve } = rawOf(shop.database).host!
+  const filter = { code: { $gte: "z" } }
+  const keys = [keyOfRead({ collection: "items", filter } as never)]
+  yield* reserve({ transaction: "holder", keys, leaseMs: 10_000 })
+  const hasQueued = Latch.makeUnsafe()
+  onReserve(() => hasQueued.openUnsafe())
+  const search = Effect.asVoid(items.find({ filter, sort: [["code", 1]], limit: 1 }))
+  const calling = yield* Effect.forkChild(shop.mutate(bodyOf(search)))
+  yield* hasQueued.await
+  yield* reserve({ transaction: "holder", keys: [], leaseMs: 0 })
+  yield* Fiber.join(calling)
+})
+
+test(
+  "[PG114] mutations that compete for a search keep their slots while they load, and run once each",
+  inShop(function* (shop) {
+    const codes = Arr.range(100, 111).map(String)
+    const owners = codes.map((code) => ({ _id: `owner ${code}`, count: 0 }))
+    yield* beginStreak(shop, [...codes.map((code) => ({ _id: code, code, count: 0 })), ...owners])
+    yield* compete(shop)
+    // No hold reaches its time limit, however slow the machine is.
+    const limit = vi.spyOn(Hold.prototype, "limit").mockReturnValue(Effect.never)
+    onTestFinished(() => limit.mockRestore())
+    const deliver = shop.mutate(function* () {
+      yield* next()
+      const id = yield* take()
+      yield* items.update(`owner ${id}`, { inc: { count: 1 } })
+      return id
+    })
+    const [ids] = yield* Effect.all([many(12, deliver), many(12, shop.mutate(next))], {
+      concurrency: 2
+    })
+    assert.sameMembers(ids, codes)
+    assert.isAtLeast(shop.counts.loads, 12)
+    assert.deepEqual([runs, shop.counts.lost], [24, 0])
+  })
+)
+
+test(
+  "[PG114] other writes go on if a mutation that keeps its slot loads for too long",
+  inShop(function* (shop) {
+    yield* beginStreak(shop, [milk])
+    yield* compete(shop)
+    const [isLoading, mayLoad] = [Latch.makeUnsafe(), Latch.makeUnsafe()]
+    const { finish } = Run.prototype
+    const load = vi.spyOn(Run.prototype, "finish").mockImplementation(function (
+      this: Run,
+      ...args
+    ) {
+      if (this.slot === undefined) return finish.apply(this, args)
+      load.mockRestore()
+      return Effect.andThen(
+        isLoading.open,
+        Effect.flatMap(mayLoad.await, () => this.finish(...args))
+      )
+    })
+    onTestFinished(() => load.mockRestore())
+    const loading = yield* Effect.forkChild(
+      shop.mutate(function* () {
+        return [yield* next(), (yield* items.getOrFail("milk")).count]
+      })
+    )
+    yield* isLoading.await
+    assert.equal(yield* shop.mutate(next), 1)
+    yield* mayLoad.open
+    assert.deepEqual(yield* Fiber.join(loading), [2, 7])
+  })
+)
+
+test(
+  "[PG88] a mutation that loads while the slots before it commit runs again in a slot",
+  inShop(function* (shop) {
+    yield* beginStreak(shop, [milk])
+    const mayLoad = Latch.makeUnsafe()
+    shop.faults.beforeLoad = mayLoad.await
+    const first = yield* Effect.forkChild(shop.mutate(next))
+    const loading = yield* Effect.forkChild(
+      shop.mutate(function* () {
+        return [yield* next(), (yield* items.getOrFail("milk")).count]
+      })
+    )
+    yield* Effect.andThen(Fiber.join(first), mayLoad.open)
+    assert.deepEqual(yield* Fiber.join(loading), [2, 7])
+    assert.deepEqual(shop.counts, { loads: 1, committed: 2, lost: 0 })
+  })
+)
 
 test(
   "[PG89] a queue's head stays in the cache while its collection changes",

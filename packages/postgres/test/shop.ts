@@ -13,7 +13,7 @@ import type * as Schema from "effect/Schema"
 import { address, Base, startClient } from "../../harness/cloud.ts"
 import { shown } from "../../core/test/functions/liveCloud.ts"
 import { type Body, Items, Look, Run, tagOf } from "../../core/test/functions/mutations.ts"
-import type { ExternalSlot } from "../../log/src/protocol/ExternalDocuments.ts"
+import type { ExternalSlot, SerialOrder } from "../../log/src/protocol/ExternalDocuments.ts"
 import type { Unavailable } from "../../log/src/protocol/ReplicatedLog.ts"
 import type { Overloaded } from "../../rpc/src/request/RpcError.ts"
 import { PostgresEngine } from "../src/index.ts"
@@ -65,9 +65,9 @@ const disturbed = (
     Effect.map(appendAll!(entries, timeout)!, (outcomes) =>
       faults.repliesToLose-- > 0 ? entries.map(({ id }) => new Ambiguous({ id })) : outcomes
     )
-  const awaitSlot = (isBulk: () => boolean, hasLoaded: boolean) =>
+  const awaitSlot = (...args: Parameters<SerialOrder["awaitSlot"]>) =>
     Effect.map(
-      documents!.serial!.awaitSlot(isBulk, hasLoaded),
+      documents!.serial!.awaitSlot(...args),
       (slot) => slot && disturbedSlot(slot, faults, counts)
     )
   const serial = { ...documents!.serial!, awaitSlot }

@@ -38,6 +38,7 @@ import * as Limits from "../limits.ts"
 import { Mutations } from "./mutations.ts"
 import * as Outcomes from "./outcomes.ts"
 import { decide } from "./pure/BeginPolicy.ts"
+import { isRange } from "./pure/Contention.ts"
 import { replay } from "./retries.ts"
 import { runHandler } from "./runHandler.ts"
 import { Queries } from "../queries/runQuery.ts"
@@ -103,15 +104,18 @@ const beginRound = (call: Call): ReplyOrRetry => {
 
 /** The commit verifies that the call's keys are unused. It would fail for all of its calls, so a doubt is settled first. */
 const beginExternal = (call: Call, slots: ExternalSlots): ReplyOrRetry => {
-  const { context, id, node, position, retries } = call
+  const { context, id, node, position, retries, service, turn } = call
   const { timeshare } = node.host
   const task = taskIn(context)
   const mayRest = retries.rounds === 1
+  if (turn.isExclusive && turn.keys.some(isRange)) node.cacheMisses.onCompeted(service)
+  const keepsSlot = node.cacheMisses.keepsSlot(service) && !timeshare.isOfHeavyUser(task)
   const waiting = Effect.andThen(
     timeshare.enqueue(task, mayRest),
     slots.awaitSlot(
       () => timeshare.isBulk(task),
-      retries.loadingRuns > 0 && retries.lostSlots === 0
+      retries.loadingRuns > 0 && retries.lostSlots === 0,
+      keepsSlot
     )
   )
   // Many calls pass the fair queue before the first has run, so their user may have become heavy since (FA2).
@@ -120,7 +124,7 @@ const beginExternal = (call: Call, slots: ExternalSlots): ReplyOrRetry => {
       ? serial
       : timeshare.within(
           task,
-          Effect.suspend(() => beginSerial(call, slot))
+          Effect.suspend(() => beginSerial(call, slot, keepsSlot))
         )
   )
   const isNew =
@@ -133,7 +137,7 @@ const beginExternal = (call: Call, slots: ExternalSlots): ReplyOrRetry => {
   )
 }
 
-const beginSerial = (call: Call, slot: Slot | undefined): ReplyOrRetry => {
+const beginSerial = (call: Call, slot: Slot | undefined, keepsSlot = false): ReplyOrRetry => {
   const { id, position } = call
   // Only committed outcomes and fences may be reported, so the optimistic round deals with those.
   if (slot === undefined || Outcomes.statusOf(slot.draft.state, id)._tag !== "Open")
@@ -142,9 +146,13 @@ const beginSerial = (call: Call, slot: Slot | undefined): ReplyOrRetry => {
   if (fence === undefined) return beginOptimistic(call)
   const round = { call, fence }
   const { external } = slot
-  const stopAt = external && stopIfQueued(call)
+  const stopAt = external && !keepsSlot ? stopIfQueued(call) : undefined
   const running = runHandler(call, slot.draft, { hasSlot: true, external, stopAt })
-  return Effect.flatMap(running, (run) => endSerial(round, slot, run))
+  return Effect.flatMap(running, (run) => {
+    const { readingMs, task } = run.tx.meter
+    if (keepsSlot && readingMs !== undefined) call.node.host.timeshare.chargeHold(task, readingMs)
+    return endSerial(round, slot, run)
+  })
 }
 
 /**

@@ -27,7 +27,8 @@ import {
   awaitsExit,
   childrenOf,
   framesOf,
-  replaceScheduler
+  replaceScheduler,
+  wrapResumptions
 } from "@distri/rpc/base/effectInternals"
 import { Meter } from "../meter.ts"
 import { isPlainFork } from "./plainForks.ts"
@@ -117,7 +118,7 @@ const reachedByBoth = (own: Run["held"] = new Map(), other: Run["held"] = new Ma
       other.has(site) || [...other].some(([each, use]) => !own.has(each) && use === own.get(site))
   )
 
-/** Enough for a handler's computing, and for a garbage collection. */
+/** Enough for a turn of the event loop, and for a garbage collection. */
 const betweenLoadsMaxMs = 50
 
 const trustedOn = memoize<FunctionHost, Set<string>>(() => new Set())
@@ -138,6 +139,9 @@ export class Run {
   #released: Latch.Latch | undefined
   #pausedAtMs = 0
   #isFirstPauseOwn = false
+  /** With an engine: the time for which the handler has computed since its first pause, until `#resumedAtMs`. */
+  #computingMs = 0
+  #resumedAtMs: number | undefined
   #hasEnded = false
   /** The writes of side fibers that have begun and not ended, or that came after the end. */
   #unfinishedWrites = 0
@@ -155,18 +159,28 @@ export class Run {
 
   /**
    * Whether its first pause was the handler's own, and not imposed by time sharing, by Effect's automatic yield, or by
-   * a load from an engine. After such a load, only the time between the reads shows a pause.
+   * a load from an engine. After such a load, only the idle time between the reads shows a pause.
    */
   get pausesItself(): boolean {
     if (this.#isFirstPauseOwn) return true
-    return this.host.isExternal && this.pausedMs - (this.meter.readingMs ?? 0) > betweenLoadsMaxMs
+    if (!this.host.isExternal || !this.hasPaused) return false
+    const pausedMs = (this.#resumedAtMs ?? this.host.timeshare.nowMs()) - this.#pausedAtMs
+    return pausedMs - this.#computingMs - (this.meter.readingMs ?? 0) > betweenLoadsMaxMs
   }
 
   notePause(fiber: AnyFiber): void {
     const hasYielded = fiber.currentOpCount % fiber.getRef(MaxOpsBeforeYield) === 0
     this.hasPaused = true
     this.#isFirstPauseOwn = this.meter.task.waiting === 0 && !this.meter.isReading && !hasYielded
-    this.#pausedAtMs = this.host.timeshare.nowMs()
+    const { nowMs } = this.host.timeshare
+    this.#pausedAtMs = nowMs()
+    if (this.#isFirstPauseOwn || !this.host.isExternal) return
+    wrapResumptions(fiber, (resume) => {
+      const startMs = (this.#resumedAtMs = nowMs())
+      resume()
+      this.#computingMs += nowMs() - startMs
+      this.#resumedAtMs = undefined
+    })
   }
 
   /** Runs `check` once the handler has succeeded, like a deferred constraint. It replaces an earlier one with its `name`. */

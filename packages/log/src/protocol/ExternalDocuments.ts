@@ -66,7 +66,10 @@ export interface ExternalSlot {
   /** Returns an `Exit` unless it has to load. It may guess that a new id or unique key is free. */
   readonly run: Run
   readonly isLost: () => boolean
-  /** Whether it was lost to another slot. The end of a streak, or a commit of another kind, is no sign of contention. */
+  /**
+   * Whether it was lost among other slots: to a later one, to the commit of earlier ones, or while callers wait. An
+   * optimistic commit would then probably conflict.
+   */
   readonly isOvertaken: () => boolean
   /**
    * Adds the entry to the next commit, or returns undefined. That commit fails if a guess was wrong, or if one of the
@@ -84,10 +87,12 @@ export interface SerialOrder {
   /**
    * Waits for the commit in progress. The caller must use the slot before it pauses, or another may take it. While
    * `isBulk` returns true, later callers may come first. `hasLoaded`: the caller's last run has filled the cache.
+   * With `keepsSlot`, the other callers wait for a limited time while this one loads documents.
    */
   readonly awaitSlot: (
     isBulk: () => boolean,
-    hasLoaded: boolean
+    hasLoaded: boolean,
+    keepsSlot?: boolean
   ) => Effect.Effect<ExternalSlot | undefined>
   /** False if `awaitSlot` would return undefined at once. */
   readonly isOpen: () => boolean

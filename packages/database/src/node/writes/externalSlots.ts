@@ -51,7 +51,7 @@ export const make = (
   const { guessesKeys, uncommittedChanges } = order
   // A dry run follows the latest language, so its result may only become the state from the floor on.
   const isOpen = () => replica.current().language >= Language.floor && order.isOpen()
-  const awaitSlot: ExternalSlots["awaitSlot"] = (isBulk, hasLoaded) =>
-    Effect.map(order.awaitSlot(isBulk, hasLoaded), (slot) => slot && toSlot(slot))
+  const awaitSlot: ExternalSlots["awaitSlot"] = (...args) =>
+    Effect.map(order.awaitSlot(...args), (slot) => slot && toSlot(slot))
   return { awaitSlot, guessesKeys, isOpen, uncommittedChanges }
 }

@@ -28,7 +28,7 @@ export const widen = (
   return fit([...lost, ...read.filter((key) => !isRange(key))])
 }
 
-const isRange = (key: string) => key[key.indexOf("/") + 1] === "?"
+export const isRange = (key: string) => key[key.indexOf("/") + 1] === "?"
 
 /** Lock escalation: while a reservation would have too many keys, the collection with the most replaces its keys. */
 export const fit = (keys: Keys): Keys => {

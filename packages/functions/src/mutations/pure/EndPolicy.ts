@@ -18,7 +18,7 @@ export interface Facts {
   readonly hasPaused: boolean
   /** The run began in an engine's slot, and has paused only to load documents. */
   readonly hasOnlyLoaded: boolean
-  /** Another call has taken that slot. */
+  /** That slot was lost while other calls were using slots. */
   readonly wasOvertaken: boolean
   /** How often `RunFromCache` has followed a run of the call, since it last left the serial order. */
   readonly loadingRuns: number
