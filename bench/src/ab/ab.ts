@@ -36,6 +36,8 @@ Options:
                    over HTTP, transfers: even, hot
                    from a client: query, mutation, echo (in memory), add (on disks)
                    from a client, without and with a history: update, recorded update
+                   one of the 20 calls of db in a request: db.add, db.update, db.get
+                   the same with access rules and a reference: ruled db.add, ruled db.update, ruled db.get
   --nodes N,M      1, 3 or both, in turn. Default: those of the named rivals, or else 3
   --operations N   requests of one run (2500)
   --warm N         requests before the rounds, rounded up to whole runs (10000)
@@ -107,7 +109,12 @@ const parseOptions = (args: ReadonlyArray<string>) => {
 type Options = ReturnType<typeof parseOptions>
 
 /** Tasks that share their processes. */
-type Suite = Pick<Benchmark, "title" | "tasks" | "contenders">
+interface Suite extends Pick<Benchmark, "title" | "tasks" | "contenders"> {
+  /** Shown before the usual ones. */
+  readonly metrics?: Benchmark["metrics"]
+  /** Whether its nodes run this checkout's program, on the packages of the contender's. */
+  readonly usesOwnProgram?: boolean
+}
 
 const calls = [
   ["query", "../functions/calls", { task: "linearizable" }],
@@ -127,11 +134,18 @@ const callSuites = (nodes: NodeCount) =>
     ]
   }))
 
+const dbSuite = (nodes: NodeCount): Suite => ({
+  title: `Calls of db on ${describeNodes(nodes)}`,
+  tasks: ["add", "update", "get"].flatMap((method) => [`db.${method}`, `ruled db.${method}`]),
+  contenders: [["distri", contenderUrl(import.meta.url, "db/calls", { nodes: String(nodes) })]],
+  metrics: [extraMetric("handlerUs", "us in the handler", "less")],
+  usesOwnProgram: true
+})
+
 const suitesOf = (nodes: NodeCount, options: Options): ReadonlyArray<Suite> => {
-  const all = [
-    routes(nodes, options.articles),
-    transfers(nodes),
-    ...(options.curve ? [] : callSuites(nodes))
+  const all: ReadonlyArray<Suite> = [
+    ...[routes(nodes, options.articles), transfers(nodes)].map((it) => ({ ...it, metrics: [] })),
+    ...(options.curve ? [] : [...callSuites(nodes), dbSuite(nodes)])
   ]
   const contenders = options.contenders.filter((word) => (rivals.get(word) ?? nodes) === nodes)
   const known = all.flatMap(({ tasks }) => tasks!)
@@ -161,7 +175,8 @@ export const ab = async (args: ReadonlyArray<string>): Promise<void> => {
 
 const root = join(import.meta.dirname, "../..")
 
-const contenderOf = (word: string, { contenders, tasks }: Suite, options: Options) => {
+const contenderOf = (word: string, suite: Suite, options: Options) => {
+  const { contenders, tasks, usesOwnProgram } = suite
   if (rivals.has(word)) {
     const rival = contenders[1]
     return [word, rival?.[1] ?? exitWithError(`${word} has no task ${tasks![0]}`)] as const
@@ -180,10 +195,15 @@ const contenderOf = (word: string, { contenders, tasks }: Suite, options: Option
   const inCheckout = (url: URL) => join(bench, relative(root, fileURLToPath(url)))
   const program = inCheckout(new URL("node.ts", module))
   if (!has(`${bench}/node_modules`)) exitWithError(`run pnpm install in ${checkout}`)
-  if (!has(program)) exitWithError(`${checkout} has no ${program}: copy its folder from here`)
-  module.searchParams.set("node", join(checkout, program))
-  if (options["own-clients"])
-    module.pathname = pathToFileURL(join(checkout, inCheckout(module))).pathname
+  if (usesOwnProgram) {
+    module.searchParams.set("checkout", checkout)
+    flags.push(`--import=${new URL("../useCheckout.ts", import.meta.url)}`)
+  } else {
+    if (!has(program)) exitWithError(`${checkout} has no ${program}: copy its folder from here`)
+    module.searchParams.set("node", join(checkout, program))
+    if (options["own-clients"])
+      module.pathname = pathToFileURL(join(checkout, inCheckout(module))).pathname
+  }
   if (options.perf !== undefined) flags.push(...Perf.nodeJsFlags)
   for (const flag of flags) module.searchParams.append("flag", flag)
   return [name!, module] as const
@@ -200,7 +220,8 @@ const measure = async (suite: Suite, options: Options) => {
     for (const task of suite.tasks!) {
       const load = { task, inFlight, operations, durationMs: Number.MAX_SAFE_INTEGER }
       const { metrics, results } = await (curve ? runCold : runWarm)(runners, load, options)
-      const table = { ...suite, name: "ab", tasks: [task], loads: [inFlight], metrics }
+      const shown = [...(suite.metrics ?? []), ...metrics]
+      const table = { ...suite, name: "ab", tasks: [task], loads: [inFlight], metrics: shown }
       process.stdout.write(`${formatTable(table, results)}\n\n`)
       for (const [at, result] of results.entries()) {
         if ("error" in result) process.exitCode = 1
