@@ -14,7 +14,7 @@ import * as Changes from "../update/Changes.ts"
 import * as Canonical from "../value/Canonical.ts"
 import { isObject, sortedNames } from "../value/Compare.ts"
 import * as Fingerprint from "../value/Fingerprint.ts"
-import type { Fields, Value } from "../value/Value.ts"
+import type { Document, Fields, Value } from "../value/Value.ts"
 import * as Work from "../Work.ts"
 import * as Command from "./Command.ts"
 import * as Language from "./Language.ts"
@@ -43,8 +43,28 @@ export const checkMetadata = (
   language?: number
 ): Refused | undefined => Work.finish(checkOperation(operation, "metadata", language))
 
-/** What to validate: everything (`check`), or only names and ids (`checkMetadata`). */
-type Extent = "all" | "metadata"
+/**
+ * What validating an operation has computed, so that applying it need not do so again. The state may then share the
+ * operation's document, so that must be a `copy` which nobody changes.
+ *
+ * @category models
+ */
+export interface Parsed {
+  readonly _tag: "Parsed"
+  readonly operation: Command.SingleOperation
+  /** The document that it adds, with its id. */
+  added: { readonly document: Document; readonly measured: Canonical.Measured } | undefined
+  changes: Changes.Root | undefined
+}
+
+/** Like `check`, for a caller that goes on to apply the operation. @category constructors */
+export const parse = (operation: Command.SingleOperation): Parsed | Refused => {
+  const parsed: Parsed = { _tag: "Parsed", operation, added: undefined, changes: undefined }
+  return Work.finish(checkOperation(operation, parsed)) ?? parsed
+}
+
+/** What to validate: only names and ids (`checkMetadata`), or everything (`check`), perhaps keeping the results. */
+type Extent = "metadata" | "all" | Parsed
 
 const checkOperation = (
   operation: Command.Operation,
@@ -108,6 +128,11 @@ export const fingerprint = (operation: Command.Operation): number =>
 /** The document to add, with `newId` as its `_id` if it has none. Does not validate it. @category getters */
 export const documentOf = ({ document, newId }: typeof Command.AddDocument.Type): Fields =>
   own(document, "_id") === undefined && newId !== undefined ? { ...document, _id: newId } : document
+
+const idOf = ({ document, newId }: typeof Command.AddDocument.Type) => {
+  const id = own(document, "_id")
+  return id === undefined ? newId : id
+}
 
 const checkMutations = (
   mutations: ReadonlyArray<Command.Mutation>,
@@ -203,7 +228,9 @@ const checkSingle = (
         ? undefined
         : invalid("index", "the name of an index is not right")
     case "AddDocument":
-      return checkDocument(documentOf(operation), extent)
+      return extent === "metadata"
+        ? checkDocumentId(idOf(operation))
+        : checkDocument(documentOf(operation), extent)
     case "UpdateDocument":
       return (
         checkId("id", operation.id) ??
@@ -223,8 +250,32 @@ const checkSingle = (
   }
 }
 
-const fieldsByTag = new Map<string, object>(
-  Command.SingleOperation.members.map(({ fields }) => [fields._tag.schema.literal, fields])
+type TypeCheck = (value: unknown) => string | undefined
+
+const isSort = Schema.is(Command.SortSchema)
+
+const expect =
+  (is: (value: unknown) => boolean, what: string): TypeCheck =>
+  (value) =>
+    is(value) ? undefined : `expected ${what}`
+
+const typeCheckOf = (name: string): TypeCheck => {
+  if (name === "sort") return expect(isSort, `a list, as in [["age", -1]]`)
+  // The field alone would enable language 3.
+  if (name === "background") return expect((value) => value === true, "true, or no such field")
+  if (name === "unset") return expect(Array.isArray, `a list of paths, as in ["email"]`)
+  return name in Command.Operators.fields
+    ? expect(isObject, "an object of paths and operands")
+    : anyType
+}
+
+const anyType: TypeCheck = () => undefined
+
+const fieldsByTag = new Map(
+  Command.SingleOperation.members.map(({ fields }) => [
+    fields._tag.schema.literal,
+    new Map(Object.keys(fields).map((name) => [name, typeCheckOf(name)]))
+  ])
 )
 
 /**
@@ -238,31 +289,18 @@ export const checkFields = (operation: Command.SingleOperation): OperationRefuse
     // The cast of `name` only lets the compiler index the union.
     const value: unknown = operation[name as "_tag"]
     if (value === undefined) continue
-    if (!(name in known)) return invalid("", unknownFieldIssue(operation._tag, name, known))
-    const issue = typeIssue(name, value)
+    const findIssue = known.get(name)
+    if (findIssue === undefined) return invalid("", unknownFieldIssue(operation._tag, name, known))
+    const issue = findIssue(value)
     if (issue !== undefined) return invalid(name, issue)
   }
   return undefined
 }
 
-const unknownFieldIssue = (tag: string, name: string, known: object) =>
-  name.startsWith("$") && name.slice(1) in known
+const unknownFieldIssue = (tag: string, name: string, known: Map<string, TypeCheck>) =>
+  name.startsWith("$") && known.has(name.slice(1))
     ? `write this operator without the $: ${name.slice(1)}`
-    : `${tag} has no "${name}", only ${Object.keys(known).join(", ")}`
-
-const operatorNames = new Set<string>(Command.operatorNames)
-const isSort = Schema.is(Command.SortSchema)
-
-const typeIssue = (name: string, value: unknown): string | undefined => {
-  if (name === "sort") return isSort(value) ? undefined : `expected a list, as in [["age", -1]]`
-  // The field alone would enable language 3.
-  if (name === "background") return value === true ? undefined : "expected true, or no such field"
-  if (name === "unset")
-    return Array.isArray(value) ? undefined : `expected a list of paths, as in ["email"]`
-  return operatorNames.has(name) && !isObject(value)
-    ? "expected an object of paths and operands"
-    : undefined
-}
+    : `${tag} has no "${name}", only ${[...known.keys()].join(", ")}`
 
 const checkCondition = (operation: { readonly if?: Fields }, extent: Extent) => {
   if (extent === "metadata" || operation.if === undefined) return undefined
@@ -343,16 +381,18 @@ const checkUpdate = (
     if (!hasFieldChanges)
       return invalid("", "an update has `replace`, or some of `set`, `unset` and `inc`")
     if (extent === "metadata") return undefined
-    return Work.andThen(Changes.of(op), (treeOrRefusal) =>
-      treeOrRefusal._tag === "Branch" ? undefined : treeOrRefusal
-    )
+    return Work.andThen(Changes.of(op), (changes) => {
+      if (changes._tag !== "Branch") return changes
+      if (extent !== "all") extent.changes = changes
+      return undefined
+    })
   }
   if (hasFieldChanges) return invalid("replace", "with it there is no `set`, `unset` or `inc`")
   const replacementId = own(replace, "_id")
   // An update by filter has no id yet. If its replacement has none either, a placeholder is validated.
   const id = op._tag === "UpdateDocument" ? op.id : (replacementId ?? "_")
   if (replacementId !== undefined && replacementId !== id) return changedId
-  return checkDocument({ ...replace, _id: id }, extent)
+  return extent === "metadata" ? checkDocumentId(id) : checkDocument({ ...replace, _id: id }, "all")
 }
 
 /** The refusal of a replacement with another `_id`. @category constructors */
@@ -362,18 +402,21 @@ export const changedId: OperationRefused = {
   issue: "the _id of a document never changes"
 }
 
-const checkDocument = (document: Fields, extent: Extent): OperationRefused | undefined => {
-  if (!Canonical.isId(own(document, "_id")))
-    return { _tag: "InvalidDocument", path: "_id", issue: idIssue }
-  if (extent === "metadata") return undefined
+const checkDocumentId = (id: unknown): OperationRefused | undefined =>
+  Canonical.isId(id) ? undefined : { _tag: "InvalidDocument", path: "_id", issue: idIssue }
+
+const checkDocument = (document: Fields, extent: "all" | Parsed): OperationRefused | undefined => {
+  const refused = checkDocumentId(own(document, "_id"))
+  if (refused !== undefined) return refused
   // Fast path for a small, valid document. The bound is `Infinity` if the document may be invalid.
-  const bytesUpperBound = Canonical.bytesAtMost(document)
+  const bytesUpperBound = extent === "all" ? Canonical.bytesAtMost(document) : Infinity
   if (bytesUpperBound <= documentMaxBytes) return void Work.spend(bytesUpperBound)
   const measured = Canonical.measure(document)
   if (measured._tag === "Issue") {
     const { issue, path } = measured
     return { _tag: "InvalidDocument", path, issue }
   }
+  if (extent !== "all") extent.added = { document: document as Document, measured }
   const { bytes } = measured
   return bytes > documentMaxBytes
     ? { _tag: "DocumentTooLarge", bytes, maxBytes: documentMaxBytes }

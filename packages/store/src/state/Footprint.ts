@@ -9,6 +9,7 @@
 import type { Result } from "../command/Result.ts"
 import * as Ascii from "../value/Ascii.ts"
 import { isDate } from "../value/Compare.ts"
+import { looksLikeData } from "../value/layout.ts"
 import type { Fields, Value } from "../value/Value.ts"
 import { isWide } from "./KeyText.ts"
 import type { Collection, Index, State, StoredResult } from "./State.ts"
@@ -24,12 +25,12 @@ const bytesPerIdempotencyKeyOrSession = 400
 
 /**
  * The heap size of a document, including its `Stored` record and its tree slot. Pass `isAscii` if all its
- * strings are known to be ASCII, so that they need not be scanned.
+ * strings are known to be ASCII, and `hasOnlyIdentifiers` as `Canonical.measure` has, so that they need no scan.
  *
  * @category getters
  */
-export const ofDocument = (document: Fields, isAscii = false): number =>
-  bytesPerDocument + ofFields(document, isAscii)
+export const ofDocument = (document: Fields, isAscii = false, hasOnlyIdentifiers = false): number =>
+  bytesPerDocument + ofFields(document, isAscii, hasOnlyIdentifiers)
 
 /** The heap size of a collection, including its indexes. @category getters */
 export const ofCollection = ({ footprint: documentsBytes, indexes }: Collection): number =>
@@ -78,14 +79,14 @@ export const ofReturned = (result: Result): number => {
   return (documentsBytes ?? 0) + (result.next?.length ?? 0)
 }
 
-const ofValue = (value: Value, isAscii: boolean): number => {
+const ofValue = (value: Value, isAscii: boolean, hasOnlyIdentifiers: boolean): number => {
   if (typeof value === "string") return ofString(value, isAscii)
   // V8 stores a 32-bit integer in the slot itself.
   if (typeof value === "number") return (value | 0) === value ? 0 : 16
   if (typeof value !== "object" || value === null) return 0
-  if (Array.isArray(value)) return ofArray(value, isAscii)
+  if (Array.isArray(value)) return ofArray(value, isAscii, hasOnlyIdentifiers)
   if (value instanceof Uint8Array) return 200 + value.length
-  return isDate(value) ? 112 : ofFields(value as Fields, isAscii)
+  return isDate(value) ? 112 : ofFields(value as Fields, isAscii, hasOnlyIdentifiers)
 }
 
 /** If one character is outside Latin-1, all take two bytes. */
@@ -93,25 +94,32 @@ const ofString = (text: string, isAscii: boolean) =>
   20 + (!isAscii && isWide(text) ? 2 : 1) * text.length
 
 /** V8 stores the elements of an all-number array unboxed. */
-const ofArray = (items: ReadonlyArray<Value>, isAscii: boolean) => {
+const ofArray = (items: ReadonlyArray<Value>, isAscii: boolean, hasOnlyIdentifiers: boolean) => {
   let sum = 48 + pointerBytes * items.length
   if (items.some((item) => typeof item !== "number"))
-    for (const item of items) sum += ofValue(item, isAscii)
+    for (const item of items) sum += ofValue(item, isAscii, hasOnlyIdentifiers)
   return sum
+}
+
+const ofFields = (fields: Fields, isAscii: boolean, hasOnlyIdentifiers: boolean) => {
+  let [sum, count] = [0, 0]
+  for (const name in fields) {
+    if (!Object.prototype.hasOwnProperty.call(fields, name)) continue
+    sum += ofValue(fields[name]!, isAscii, hasOnlyIdentifiers)
+    count += 1
+  }
+  sum += 24 + pointerBytes * Math.max(4, count)
+  return hasOnlyIdentifiers ? sum : sum + ofNames(Object.keys(fields), isAscii)
 }
 
 /**
  * Field names are usually free, because V8 shares them between objects of one shape. A name counts only if
  * it seems to be the key of a dictionary: the object has many fields, or the name looks like an id or a date.
  */
-const ofFields = (fields: Fields, isAscii: boolean) => {
-  const names = Object.keys(fields)
-  let sum = 24 + pointerBytes * Math.max(4, names.length)
-  let lastIntegerKey = 0
+const ofNames = (names: ReadonlyArray<string>, isAscii: boolean) => {
+  let [sum, lastIntegerKey] = [0, 0]
   for (const name of names) {
-    sum += ofValue(fields[name]!, isAscii)
-    const isDictionaryKey = names.length >= 128 || looksLikeIdOrDate(name)
-    if (!isDictionaryKey) continue
+    if (names.length < 128 && !looksLikeData(name)) continue
     sum += 80 + ofString(name, isAscii)
     // Integer keys enumerate in order. While the gaps are small, V8 stores them in an array with holes.
     const gap = Number(name) - lastIntegerKey
@@ -120,21 +128,4 @@ const ofFields = (fields: Fields, isAscii: boolean) => {
     lastIntegerKey += gap
   }
   return sum
-}
-
-/**
- * Whether a field name looks like data instead of an identifier in code: it is long, begins with a digit, has
- * more than one digit, or has a character other than ASCII letters, digits, `_` and `$`.
- */
-const looksLikeIdOrDate = (name: string): boolean => {
-  if (name.length >= 32) return true
-  let digits = 0
-  for (let at = 0; at < name.length; at += 1) {
-    const lowerCase = name.charCodeAt(at) | 0x20
-    if (lowerCase >= 0x61 && lowerCase <= 0x7a) continue
-    const char = name[at]!
-    if (char === "_" || char === "$") continue
-    if (char < "0" || char > "9" || at === 0 || ++digits > 1) return true
-  }
-  return false
 }

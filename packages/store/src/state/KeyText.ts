@@ -16,7 +16,7 @@ import type { Fields, Value } from "../value/Value.ts"
 /** @category encoding */
 export const of = (value: Value): string => {
   if (typeof value === "string") return stringTag + escapeAndTerminate(value)
-  if (typeof value === "number") return numberTag + encodeFloat(value)
+  if (typeof value === "number") return encodeFloat(numberTag, value)
   if (typeof value !== "object") return value ? trueTag : falseTag
   return value === null ? nullTag : ofNonPrimitive(value)
 }
@@ -84,7 +84,7 @@ const dateTag = "\u0009"
 const terminator = "\u0000"
 
 const ofNonPrimitive = (value: Exclude<Value, null | boolean | number | string>): string => {
-  if (isDate(value)) return dateTag + encodeFloat(value.getTime())
+  if (isDate(value)) return encodeFloat(dateTag, value.getTime())
   if (value instanceof Uint8Array) return bytesTag + escapeAndTerminate(toLatin1(value))
   let text = ""
   if (Array.isArray(value)) {
@@ -115,11 +115,12 @@ const argumentsMax = 4096
 const scratch = new DataView(new ArrayBuffer(8))
 
 /** Encodes a float so that it sorts bytewise: flips the sign bit, or all bits if the number is negative. */
-const encodeFloat = (value: number): string => {
+const encodeFloat = (tag: string, value: number): string => {
   // -0 is encoded as 0, because the two are equal.
   scratch.setFloat64(0, value === 0 ? 0 : value)
   const [high, low] = flipBits(scratch.getInt32(0), scratch.getInt32(4), scratch.getInt32(0) < 0)
   return String.fromCharCode(
+    tag.charCodeAt(0),
     high >>> 24,
     (high >>> 16) & 255,
     (high >>> 8) & 255,

@@ -38,7 +38,8 @@ export const toStoredInSteps = (
     fromMeasured(collection, document, measured, rev, normalize)
   )
 
-const fromMeasured = (
+/** Like `toStored`, for a document that has been measured. `normalize` may return the document itself. */
+export const fromMeasured = (
   collection: Collection,
   document: Document,
   measured: ReturnType<typeof Canonical.measure>,
@@ -61,8 +62,8 @@ const fromMeasured = (
       issue: "an array does not say when it expires"
     }
   const normalized = (normalize?.(document) ?? document) as Document
-  if (normalized !== document) shareStrings(normalized)
-  const footprint = Footprint.ofDocument(normalized, measured.isAscii)
+  if (normalize !== undefined) shareStrings(normalized)
+  const footprint = Footprint.ofDocument(normalized, measured.isAscii, measured.hasOnlyIdentifiers)
   Work.spend(bytes)
   return {
     _tag: "Stored",

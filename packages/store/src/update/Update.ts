@@ -64,7 +64,7 @@ export const applyChanges = (
 ): Work.Work<Updated | OperationRefused> => {
   const context: Context = {
     language: environment.language,
-    computedValues: new Map(),
+    computedValues: undefined,
     issue: undefined
   }
   // A `Compute` change derives its value with a function from `operators.ts`. That may pause, so all such
@@ -73,7 +73,7 @@ export const applyChanges = (
     Work.spend(Work.entryCost)
     const current = path.segments.reduce(resolveSegment, document)
     return Work.andThen(compute(current, environment, document), (result) => {
-      if (result._tag === "Value") context.computedValues.set(compute, result.value)
+      if (result._tag === "Value") (context.computedValues ??= new Map()).set(compute, result.value)
       else context.issue ??= Issue.inField(result, path.text)
       return context
     })
@@ -89,7 +89,7 @@ export const applyChanges = (
 
 interface Context {
   readonly language: number
-  readonly computedValues: Map<Compute, Value | undefined>
+  computedValues: Map<Compute, Value | undefined> | undefined
   /** The first error. Once it is set, return values are ignored. */
   issue: Issue.Issue | undefined
 }
@@ -112,7 +112,7 @@ const applyChange = (
     case "Inc":
       return increment(context, value === undefined ? 0 : value, change.by)
     case "Compute":
-      return context.computedValues.get(change.compute)
+      return context.computedValues!.get(change.compute)
     case "Branch":
       return applyBranch(context, value, change)
   }

@@ -8,7 +8,7 @@ import { compare, date } from "../value/Compare.ts"
 import * as Issue from "../value/Issue.ts"
 import { normalizeValue } from "../value/Normal.ts"
 import type { Document, Value } from "../value/Value.ts"
-import type { Work } from "../Work.ts"
+import * as Work from "../Work.ts"
 
 /** What an update depends on, apart from the document. @category models */
 export interface Environment {
@@ -28,7 +28,7 @@ export type Compute = (
   current: Value | undefined,
   environment: Environment,
   document: Document
-) => Work<Computed>
+) => Work.Work<Computed>
 
 /**
  * Validates the operand, such as the 2 in `mul: { price: 2 }`, and returns the function that applies it.
@@ -46,8 +46,11 @@ export const succeed = (value: Value | undefined): Computed => ({ _tag: "Value",
  * @category combinators
  */
 export const withStorable = <A>(operand: Value, make: (value: Value) => A): A | Issue.Issue => {
-  const measured = Canonical.measure(operand)
-  return measured._tag === "Issue" ? measured : make(normalizeValue(operand))
+  // The bound is `Infinity` if the operand is large or may be invalid.
+  const bytesUpperBound = Canonical.bytesAtMost(operand)
+  const measured =
+    bytesUpperBound < Infinity ? void Work.spend(bytesUpperBound) : Canonical.measure(operand)
+  return measured?._tag === "Issue" ? measured : make(normalizeValue(operand))
 }
 
 /** With `sign` 1, the greater value wins; with -1, the smaller. */

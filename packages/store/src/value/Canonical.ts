@@ -17,12 +17,15 @@ import * as Base64 from "./Base64.ts"
 import { isDate, isPlain, sortedNames } from "./Compare.ts"
 import * as Fingerprint from "./Fingerprint.ts"
 import * as Issue from "./Issue.ts"
+import { sortedIdentifiers } from "./layout.ts"
 import * as TextBuffer from "./TextBuffer.ts"
 
 export { isId, isName, utf8Bytes } from "./Text.ts"
 
 /** The output buffer, shared by all calls. `measure` and `serialize` clear it first. */
 const out = TextBuffer.make()
+/** What the current pass has seen so far. `Measured` explains them. */
+let [isNormal, hasOnlyIdentifiers] = [true, true]
 
 /** `bytes`: the size of `text` in UTF-8. @category models */
 export interface Canonical {
@@ -37,6 +40,10 @@ export interface Measured {
   readonly bytes: number
   readonly fingerprint: number
   readonly isAscii: boolean
+  /** Whether it has no `undefined` field and no -0, so that normalizing would only copy it. */
+  readonly isNormal: boolean
+  /** If true, no field name looks like data (`layout.ts`). */
+  readonly hasOnlyIdentifiers: boolean
 }
 
 /**
@@ -60,6 +67,7 @@ export const ofFilter = (value: unknown): Canonical | Issue.Issue => serialize(v
  */
 export const measure = (value: unknown): Measured | Issue.Issue => {
   TextBuffer.clear(out)
+  isNormal = hasOnlyIdentifiers = true
   const issue = write(value, 1, false)
   Work.spend(out.length)
   if (issue !== undefined) return issue
@@ -68,7 +76,9 @@ export const measure = (value: unknown): Measured | Issue.Issue => {
     _tag: "Measured",
     bytes: out.length + out.extraUtf8Bytes,
     fingerprint,
-    isAscii: out.extraUtf8Bytes === 0
+    isAscii: out.extraUtf8Bytes === 0,
+    isNormal,
+    hasOnlyIdentifiers
   }
 }
 
@@ -119,24 +129,21 @@ const serialize = (value: unknown, isFilter: boolean): Canonical | Issue.Issue =
 
 /** Appends `value` to `out`. The path of a returned issue is relative to `value`. */
 const write = (value: unknown, depth: number, isFilter: boolean): Issue.Issue | undefined => {
-  switch (typeof value) {
-    case "string":
-      if (!TextBuffer.putQuoted(out, value)) return Issue.make("a text with half of a character")
-      return
-    case "number":
-      if (!Number.isFinite(value)) return Issue.make("a number that is not finite")
-      TextBuffer.putAscii(out, String(value))
-      return
-    case "boolean":
-      TextBuffer.putAscii(out, value ? "true" : "false")
-      return
-    case "object":
-      if (value !== null) return writeObject(value, depth, isFilter)
-      TextBuffer.putAscii(out, "null")
-      return
-    default:
-      return Issue.make(`${typeof value}, which is not a value of a document`)
+  // V8 compiles a `switch` on `typeof` to slower code.
+  if (typeof value === "string")
+    return TextBuffer.putQuoted(out, value)
+      ? undefined
+      : Issue.make("a text with half of a character")
+  if (typeof value === "number") {
+    if (!Number.isFinite(value)) return Issue.make("a number that is not finite")
+    if (Object.is(value, -0)) isNormal = false
+    return void TextBuffer.putNumber(out, value)
   }
+  if (value === null || typeof value === "boolean")
+    return void TextBuffer.putAscii(out, String(value))
+  return typeof value === "object"
+    ? writeObject(value, depth, isFilter)
+    : Issue.make(`${typeof value}, which is not a value of a document`)
 }
 
 const writeObject = (value: object, depth: number, isFilter: boolean): Issue.Issue | undefined => {
@@ -160,26 +167,35 @@ const writeObject = (value: object, depth: number, isFilter: boolean): Issue.Iss
 
 const writeFields = (value: object, depth: number, isFilter: boolean): Issue.Issue | undefined => {
   const fields = value as Record<string, unknown>
-  const names = sortedNames(value)
+  const identifiers = sortedIdentifiers(value)
+  const names = identifiers ?? sortedNames(value)
+  if (identifiers === undefined) hasOnlyIdentifiers = false
   TextBuffer.putUnit(out, openBrace)
   let isFirst = true
   for (let at = 0; at < names.length; at += 1) {
     const name = names[at]!
     const member = fields[name]
-    if (member === undefined) continue
+    if (member === undefined) {
+      isNormal = false
+      continue
+    }
     if (!isFirst) TextBuffer.putUnit(out, comma)
     isFirst = false
-    const issue = nameIssue(name, isFilter) ?? writeMember(name, member, depth, isFilter)
+    if (identifiers) TextBuffer.putName(out, name)
+    const issue =
+      (identifiers ? undefined : writeName(name, isFilter)) ?? write(member, depth + 1, isFilter)
     if (issue !== undefined) return Issue.inField(issue, name)
   }
   TextBuffer.putUnit(out, closeBrace)
   return
 }
 
-const writeMember = (name: string, member: unknown, depth: number, isFilter: boolean) => {
+const writeName = (name: string, isFilter: boolean): Issue.Issue | undefined => {
+  const issue = nameIssue(name, isFilter)
+  if (issue !== undefined) return issue
   if (!TextBuffer.putQuoted(out, name)) return Issue.make("a field name with half of a character")
   TextBuffer.putUnit(out, colon)
-  return write(member, depth + 1, isFilter)
+  return
 }
 
 const writeArray = (

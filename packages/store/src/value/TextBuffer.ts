@@ -10,6 +10,8 @@ const initialUnits = 2 ** 14
 const retainedUnitsMax = 2 ** 20
 const pieceUnits = 4096
 const quote = 0x22
+const zero = 0x30
+const colon = 0x3a
 
 /** A string of at least this length takes the path of `putPlainLong`, if it fits into `scratch`. */
 const longLengthMin = 64
@@ -52,6 +54,30 @@ export const putAscii = (buffer: TextBuffer, text: string): void => {
   const { length, units } = buffer
   for (let at = 0; at < text.length; at += 1) units[length + at] = text.charCodeAt(at)
   buffer.length = length + text.length
+}
+
+/** Appends `"name":`, for a name that is ASCII and needs no escaping. @category combinators */
+export const putName = (buffer: TextBuffer, name: string): void => {
+  if (buffer.length + name.length + 3 > buffer.units.length) grow(buffer, name.length + 3)
+  let { length } = buffer
+  const { units } = buffer
+  units[length++] = quote
+  for (let at = 0; at < name.length; at += 1) units[length++] = name.charCodeAt(at)
+  units[length++] = quote
+  units[length++] = colon
+  buffer.length = length
+}
+
+/** Appends a finite number. Most are small integers, whose digits need no string. @category combinators */
+export const putNumber = (buffer: TextBuffer, value: number): void => {
+  if ((value & 0x7fffffff) !== value) return putAscii(buffer, String(value))
+  let digits = 1
+  for (let power = 10; power <= value; power *= 10) digits += 1
+  if (buffer.length + digits > buffer.units.length) grow(buffer, digits)
+  const { length, units } = buffer
+  for (let at = digits - 1, rest = value | 0; at >= 0; at -= 1, rest = (rest / 10) | 0)
+    units[length + at] = zero + (rest % 10)
+  buffer.length = length + digits
 }
 
 /**

@@ -46,7 +46,7 @@ describe("canonical JSON", () => {
         assert.deepStrictEqual(Canonical.of(some), { _tag: "Canonical", text, bytes })
         assert.deepStrictEqual(Canonical.ofFilter(some), Canonical.of(some))
         const fingerprint = Fingerprint.of(text)
-        assert.deepStrictEqual(Canonical.measure(some), {
+        assert.include(Canonical.measure(some), {
           _tag: "Measured",
           bytes,
           fingerprint,
@@ -65,6 +65,19 @@ describe("canonical JSON", () => {
         assert.strictEqual(textOf(normalizeValue(disguised(some))), textOf(some))
       }),
       runs(500)
+    )
+  })
+
+  it("[ST6] is right for objects that share some field names, and for every number of digits", () => {
+    const names = fc.constantFrom("a", "b", "B", "_id", "a$", "a1", "a12", "é")
+    const digits = fc
+      .nat(10)
+      .chain((power) => fc.constantFrom(10 ** power - 1, 10 ** power, 2 ** 31 - power))
+    fc.assert(
+      fc.property(fc.dictionary(names, digits, { noNullPrototype: true }), (some) => {
+        assert.strictEqual(textOf(some), slow(some))
+      }),
+      { seed: 1, ...runs(1000) }
     )
   })
 
@@ -88,7 +101,7 @@ describe("canonical JSON", () => {
         fingerprint: Fingerprint.of(text),
         isAscii: unit < "\u0080"
       }
-      assert.deepStrictEqual(Canonical.measure(long), measured as Canonical.Measured)
+      assert.include(Canonical.measure(long), measured as Canonical.Measured)
       assert.strictEqual(textOf({ a: 1 }), '{"a":1}')
     }
   })
