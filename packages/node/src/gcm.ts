@@ -2,8 +2,8 @@
  * Encrypts with AES-256-GCM (NIST SP 800-38D) into `nonce, ciphertext, tag`, in Base64url.
  *
  * Node.js needs a new native cipher for each message, which costs a tenth of a whole mutation. So one AES cipher
- * encrypts the counter blocks of many messages at once, and this file computes the tag. Decryption is rare, and uses
- * Node's GCM.
+ * encrypts the counter blocks of many short messages at once, and this file computes the tag. Long messages and
+ * decryption, which is rare, use Node's GCM.
  *
  * **Gotchas**
  *
@@ -18,6 +18,9 @@ const padded = (bytes: number) => Math.ceil(bytes / blockBytes) * blockBytes
 
 /** One call of AES prepares so many messages, of up to `preparedBlocks - 1` blocks. */
 const [preparedMessages, preparedBlocks] = [128, 5]
+
+/** From this many characters on, a native cipher of its own is faster. */
+const longLengthMin = 400
 
 /** `context` is authenticated, and not a part of the result. */
 export const makeSeal = (key: Uint8Array): ((text: string, context: string) => string) => {
@@ -48,6 +51,10 @@ export const makeSeal = (key: Uint8Array): ((text: string, context: string) => s
     const message = count++
     const slot = message % preparedMessages
     if (slot === 0) prepared = keyStream(message, preparedMessages, preparedBlocks)
+    if (text.length >= longLengthMin) {
+      writeNonce(view, 0, message)
+      return sealNatively(key, buffer.subarray(0, nonceBytes), text, context)
+    }
 
     // The input of the hash follows a block for its result: the context, the ciphertext, and their lengths.
     const bytesMax = 3 * (context.length + text.length) + 4 * blockBytes
@@ -69,6 +76,12 @@ export const makeSeal = (key: Uint8Array): ((text: string, context: string) => s
     writeNonce(view, start - nonceBytes, message)
     return buffer.toString("base64url", start - nonceBytes, end + blockBytes)
   }
+}
+
+const sealNatively = (key: Uint8Array, nonce: Buffer, text: string, context: string): string => {
+  const cipher = crypto.createCipheriv("aes-256-gcm", key, nonce).setAAD(Buffer.from(context))
+  const parts = [nonce, cipher.update(text), cipher.final(), cipher.getAuthTag()]
+  return Buffer.concat(parts).toString("base64url")
 }
 
 /** Undefined unless `sealed` was made with this key and `context`. */

@@ -102,8 +102,10 @@ export const make = (
   const merged = mergeWithoutSpan(context, registration.context)
   const isMutation = optionsOf(service).kind === "mutation"
   const extend = isMutation ? Context.getOrUndefined(context, Intercept.MutationContext) : undefined
-  // Flattened, because Effect copies a context after eight additions, and each request makes several.
-  const extended = extend ? Context.makeUnsafe<never>(extend(merged).mapUnsafe) : merged
+  // Flattened, because Effect copies a context after `maxDepth` additions. A user's mutation makes about ten.
+  const extended = extend
+    ? Context.makeUnsafe<never>(extend(merged).mapUnsafe, { maxDepth: 16 })
+    : merged
   const baseContext = sinkIn(context).attach(withoutActor(extended))
   const codecFor = bodyCodecsOf(service)
   const invoke = makeInvoke(service, registration)
