@@ -29,7 +29,12 @@ import type {
  */
 export class DbWrite extends Context.Service<
   DbWrite,
-  (collection: Any, operation: DbOperation) => Effect.Effect<Partial<DbWritten>, DbError>
+  /** With `isCopy`, the transaction keeps `operation` itself, so nobody else may have a part of it. */
+  (
+    collection: Any,
+    operation: DbOperation,
+    isCopy?: boolean
+  ) => Effect.Effect<Partial<DbWritten>, DbError>
 >()(
   "@distri/core/DbWrite, which only the handler of a Mutation has, and a block of transact in background work"
 ) {}

@@ -1,11 +1,12 @@
 /** Implements the writes of `db`. Apart from `DbWrite.ts`, which a page loads with a topic. */
 import * as Effect from "effect/Effect"
+import * as SchemaAST from "effect/SchemaAST"
 import { date } from "@distri/store/value/Compare"
 import { copy } from "@distri/store/value/Copy"
 import type { Fields } from "@distri/store/value/Value"
 import type { Any, DocumentSchema } from "@distri/database/collection/schema/Definition"
 import { hasDefaultInside } from "@distri/database/collection/schema/schemaDefaults"
-import type { DocumentCodec } from "@distri/database/collection/schema/documentCodec"
+import { type DocumentCodec, placeholderId } from "@distri/database/collection/schema/documentCodec"
 import * as TypedOperations from "@distri/database/collection/typedOperations"
 import {
   dieWith,
@@ -16,7 +17,7 @@ import {
   type Tables
 } from "@distri/database/collection/writeOptions"
 import type { Found } from "@distri/database/protocol/Documents"
-import { plainCopier } from "@distri/rpc/codec/values/plainCopier"
+import { type Copier, isPlain, plainCopier } from "@distri/rpc/codec/values/plainCopier"
 import { decodeOrDie } from "./DbRead.ts"
 import {
   type DbError,
@@ -60,16 +61,34 @@ const respelled = (definition: Any, operation: DbOperation): DbOperation => {
   return result as DbOperation
 }
 
+const copierOf = (ast: SchemaAST.AST) => plainCopier(ast, (it) => date(it.getTime()))
+
+/** For a plain schema, one generated function does the work of its constructor and its encoder, and makes a copy. */
+const copierOfNew = ({ ast }: DocumentSchema): Copier => {
+  if (hasDefaultInside(ast) || !isPlain(ast)) return () => undefined
+  const fields = ast._tag === "Objects" ? ast.propertySignatures : []
+  const id = fields.find(({ name }) => name === "_id")
+  const withId = copierOf(ast)
+  if (!id || copierOf(id.type)(placeholderId) === undefined) return withId
+  const withoutId = copierOf(
+    new SchemaAST.Objects(
+      fields.filter((each) => each !== id),
+      []
+    )
+  )
+  return (document) => (Object(document)._id === undefined ? withoutId : withId)(document)
+}
+
 export const makeWrites = (
   definition: Any,
   codec: DocumentCodec<DocumentSchema["Type"]>
 ): DbWrites<DocumentSchema> => {
   const operations = TypedOperations.make(definition, codec)
   // The casts to `never` narrow the result and the errors to those that the operation can have.
+  const execute = (operation: DbOperation) =>
+    DbWrite.use((write) => write(definition, respelled(definition, operation)))
   const write = (build: Effect.Effect<DbOperation, unknown>) =>
-    Effect.flatMapEager(Effect.catchEager(build, Effect.die), (operation) =>
-      DbWrite.use((execute) => execute(definition, respelled(definition, operation)))
-    )
+    Effect.flatMapEager(Effect.catchEager(build, Effect.die), execute)
   const update =
     (method: "update" | "updateOne" | "updateAll") =>
     (target: unknown, changes: object, options?: object) =>
@@ -84,23 +103,21 @@ export const makeWrites = (
       found?.[0] === undefined ? Effect.succeedNone : Effect.asSome(decodeOrDie(codec, found[0]))
     ) as never
 
-  // For a plain schema, one generated function does the work of its constructor and its encoder.
-  const { ast } = definition.document
-  const copyPlain = hasDefaultInside(ast) ? undefined : plainCopier(ast, (it) => date(it.getTime()))
-  const adding = (document: object): Effect.Effect<DbOperation, unknown> =>
-    Effect.suspend(() => {
-      const plain = copyPlain?.(document) as Fields | undefined
-      return plain === undefined
-        ? operations.add(document as never)
-        : Effect.succeed({
-            _tag: "AddDocument",
-            collection: definition.collection,
-            document: plain
-          })
+  const copyPlain = copierOfNew(definition.document)
+  const add = (document: object) =>
+    DbWrite.use((inTransaction) => {
+      const plain = copyPlain(document) as Fields | undefined
+      if (plain === undefined) return write(operations.add(document as never))
+      const operation = {
+        _tag: "AddDocument",
+        collection: definition.collection,
+        document: plain
+      } as const
+      return inTransaction(definition, respelled(definition, operation), /* isCopy */ true)
     })
 
   return guardWrites<DbWrites<DocumentSchema>>({
-    add: (document) => Effect.map(write(adding(document)), ({ id }) => id) as never,
+    add: (document) => Effect.map(add(document), ({ id }) => id) as never,
     addAll: (documents) => {
       // An iterator may go on to change what it has yielded.
       const all = Array.from(documents, copy)

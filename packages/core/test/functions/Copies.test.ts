@@ -61,6 +61,23 @@ function* scrambling<A>(value: A) {
 
 const groups = { groupBy: "day", fields: { last: { $max: "any" } } } as never
 
+const fields = () => ({ day: date(1000), list: [1] })
+
+test("[FN20] a handler changes a document of a plain schema that it has added, with or without an id", function* (cloud) {
+  const { _id, day, list } = Thing.fields
+  const Plain = Collection.make("plain", { document: Schema.Struct({ _id, day, list }) })
+  yield* cloud.run(function* () {
+    for (const given of [fields(), { ...fields(), _id: "z" }]) {
+      const id = yield* db(Plain).add(given)
+      scramble(given)
+      assert.deepStrictEqual(yield* db(Plain).getOrFail(id), { ...fields(), _id: id })
+    }
+  })
+  yield* cloud.run(function* () {
+    assert.strictEqual(yield* db(Plain).count(fields()), 2)
+  })
+})
+
 onPostgres(test)("[FN20] a handler changes what db has returned", function* (cloud) {
   const stored = cloud.client.collection(Things)
   yield* Effect.andThen(stored.create, stored.add(thing()))

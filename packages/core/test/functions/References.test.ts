@@ -1,8 +1,9 @@
 import { assert, it } from "@effect/vitest"
-import { Effect, Option, Schedule, Schema, Stream } from "effect"
+import { Effect, Fiber, Latch, Option, Schedule, Schema, Stream } from "effect"
 import { long, onPostgres } from "../../../harness/tags.ts"
 import { DbRead } from "@distri/functions/DbRead"
 import { References } from "@distri/database/node/references/references"
+import { date } from "@distri/store/value/Compare"
 import { Collection, db } from "../../src/index.ts"
 import { bodyOf, type Cloud, look, Look } from "./mutations.ts"
 import {
@@ -85,6 +86,27 @@ onPostgres(test)(
     ])
   }
 )
+
+for (const isDeleted of [false, true])
+  test(`[RF2] a run that pauses after its write runs again only if the parent is deleted: ${isDeleted}`, function* (cloud) {
+    yield* fill(cloud)
+    const [paused, resumed] = [Latch.makeUnsafe(), Latch.makeUnsafe()]
+    let runs = 0
+    const adding = Effect.gen(function* () {
+      runs += 1
+      yield* staff.add({ _id: "new", org: "a" })
+      yield* Effect.andThen(paused.open, resumed.await)
+    })
+    const fiber = yield* Effect.forkChild(run(cloud, adding))
+    yield* paused.await
+    yield* run(
+      cloud,
+      isDeleted ? orgs.delete("a") : orgs.update("a", { set: { until: date(4e12) } })
+    )
+    yield* resumed.open
+    const expected = isDeleted ? [`"orgs" has no document "a"`, 2] : ["done", 1]
+    assert.deepEqual([yield* Fiber.join(fiber), runs], expected)
+  })
 
 onPostgres(test)(
   "[RF2] a document from before the reference can still be changed",

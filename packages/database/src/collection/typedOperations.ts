@@ -8,12 +8,7 @@ import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Record from "effect/Record"
 import type { AST } from "effect/SchemaAST"
-import {
-  operatorNames,
-  type Operators,
-  type Update,
-  type UpdateDocuments
-} from "@distri/store/command/Command"
+import { operatorNames, type Update, type UpdateDocuments } from "@distri/store/command/Command"
 import type { InvalidDocument } from "@distri/store/command/Refusal"
 import { checkFields } from "@distri/store/command/validate"
 import { elementsOf } from "@distri/store/update/arrayOperators"
@@ -46,15 +41,11 @@ export const make = <S extends DocumentSchema>(
   const { collection, document: schema } = definition
   const declaredFields = ReplaceDocument.fieldsOf(definition)
   // The casts are needed because TypeScript cannot compare a generic schema's paths with untyped ones.
-  const build = (_tag: string, fields: object, options: object | undefined) =>
-    mark(
-      definition,
-      Object.assign(
-        WriteChecks.mark(definition, { _tag, collection } as Update),
-        fields,
-        options && pickDefined(options, operationOptions)
-      ) as never
-    )
+  const build = (operation: object, changes?: object, options?: object) => {
+    if (changes) addOperators(operation, changes)
+    if (options) Object.assign(operation, pickDefined(options, operationOptions))
+    return mark(definition, WriteChecks.mark(definition, operation as never))
+  }
   const withSchemaEnforced = (update: Update) =>
     (update.upsert === true && "filter" in update && hasDefaultId(schema.ast)
       ? Effect.flatMap(withDefaultId(schema.ast, update), (identified) =>
@@ -80,9 +71,9 @@ export const make = <S extends DocumentSchema>(
     )
 
   const updateAll: Operations<S>["updateAll"] = (filter, changes, options) =>
-    withSchemaEnforced(build("UpdateDocuments", { filter, ...operatorsOf(changes) }, options))
+    withSchemaEnforced(build({ _tag: "UpdateDocuments", collection, filter }, changes, options))
   const deleteAll: Operations<S>["deleteAll"] = (filter, options) =>
-    deleting(build("DeleteDocuments", { filter }, options))
+    deleting(build({ _tag: "DeleteDocuments", collection, filter }, undefined, options))
 
   return {
     add: (document) =>
@@ -90,7 +81,7 @@ export const make = <S extends DocumentSchema>(
         ? Effect.flatMap(defaultIdOf(schema.ast, document), (newId) => add(document, newId))
         : add(document),
     update: (id, changes, options) =>
-      withSchemaEnforced(build("UpdateDocument", { id, ...operatorsOf(changes) }, options)),
+      withSchemaEnforced(build({ _tag: "UpdateDocument", collection, id }, changes, options)),
     updateOne: (filter, changes, options) => updateAll(filter, changes, { ...options, limit: 1 }),
     updateAll,
     replace: (document, options) =>
@@ -102,7 +93,14 @@ export const make = <S extends DocumentSchema>(
         return WriteChecks.mark(definition, update.if ? mark(definition, update) : update)
       }),
     delete: (id, options) =>
-      deleting(build("DeleteDocument", { id }, pickDefined(options, ["if", "ifRev", "returning"]))),
+      deleting(
+        build({
+          _tag: "DeleteDocument",
+          collection,
+          id,
+          ...pickDefined(options, ["if", "ifRev", "returning"])
+        })
+      ),
     // In language 1, a batch may have only one `DeleteDocuments`. In language 2, it may have any number with
     // a limit of 1. An empty `sort` keeps the default order, and marks the command as language 2.
     deleteOne: (filter, options) =>
@@ -122,16 +120,14 @@ const operationOptions = ["if", "ifRev", "upsert", "returning", "sort", "due", "
 
 const isOperatorName = new Set<string>(operatorNames)
 
-const operatorsOf = (changes: object): Operators => {
-  const operators: Record<string, unknown> & Operators = {}
+const addOperators = (operation: object, changes: object): void => {
+  const fields = operation as Record<string, unknown>
   for (const name in changes) {
-    const operands = (changes as typeof operators)[name]
-    if (operands !== undefined && isOperatorName.has(name)) operators[name] = operands
+    const operands = (changes as typeof fields)[name]
+    if (operands === undefined || !isOperatorName.has(name)) continue
+    fields[name] =
+      name === "currentDate" && isObject(operands) ? Record.map(operands, toMillis) : operands
   }
-  const { currentDate } = operators
-  return !isObject(currentDate)
-    ? operators
-    : { ...operators, currentDate: Record.map(currentDate, toMillis) }
 }
 
 /** Converts an offset of `currentDate` to milliseconds if it is a duration. The store checks the rest. */
@@ -167,8 +163,10 @@ const enforceSchema = Effect.fnUntraced(function* (
   const { guard, isDependent = false } = completionOf(update) ?? {}
   // Under a union, only the document tells which defaults an operand gets.
   let needsValidator = codec.hasUpgrades || (isDependent && guard === undefined)
-  for (const [path, value] of Object.entries(update.set ?? {}))
+  for (const path of Object.keys(update.set ?? {})) {
+    const value = update.set![path]
     if (!isDependent || guard || typeof value !== "object") yield* checkValue(schema, path, value)
+  }
   if (update._tag === "UpdateDocument" && update.upsert === true) {
     const nowMs = yield* Clock.currentTimeMillis
     const inserted = isDependent

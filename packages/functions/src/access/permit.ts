@@ -81,7 +81,7 @@ export class Permit {
 
   #authorizeById(operation: DbOperation & { readonly id: string }, { deny, get }: Lookup) {
     const place = { collection: this.#collection, id: operation.id }
-    return Effect.flatMap(get(operation.id), (stored): Effect.Effect<DbOperation, DbError> => {
+    return Effect.flatMapEager(get(operation.id), (stored): Effect.Effect<DbOperation, DbError> => {
       if (this.#hides(stored))
         return "upsert" in operation && operation.upsert === true
           ? new DuplicateKey({ ...place, index: "_id" })

@@ -60,14 +60,17 @@ export class Rules implements ReadAccess {
   }
 
   /** Undefined if the calling fiber may write all documents of the collection. */
-  permitFor(definition: Any): Effect.Effect<Permit | undefined> {
+  permitFor(definition: Any): Effect.Effect<Permit> | undefined {
     const visible = this.readable(definition)
-    if (visible === undefined) return Effect.undefined
+    if (visible === undefined) return undefined
     const actor = Fiber.getCurrent()!.getRef(Acting)
     const mayBeRefused = actor?._tag === "Named" && actor.mayBeRefused === true
-    return Effect.map(
-      Effect.all([visible, this.#restrictionOf(definition, "write")!]),
-      (both) => new Permit(definition.collection, ...both, mayBeRefused)
+    const writable = this.#restrictionOf(definition, "write")!
+    return Effect.flatMapEager(visible, (read) =>
+      Effect.mapEager(
+        writable,
+        (write) => new Permit(definition.collection, read, write, mayBeRefused)
+      )
     )
   }
 
@@ -87,13 +90,9 @@ export class Rules implements ReadAccess {
 
   /** What a writer may see of a collection that its document references. Undefined if no rule applies. */
   visibleIn(definition: Any): Effect.Effect<Restriction | undefined> {
-    return Effect.withFiber((fiber) => {
-      const { gate } = this.#host
-      const actor = fiber.getRef(Acting)
-      const { collection } = definition
-      const isRuled = gate.options.ruled.has(collection) && actor !== undefined
-      return (isRuled ? this.#restrictionOf(definition, "read") : undefined) ?? Effect.undefined
-    })
+    const actor = Fiber.getCurrent()!.getRef(Acting)
+    const isRuled = this.#host.gate.options.ruled.has(definition.collection) && actor !== undefined
+    return (isRuled ? this.#restrictionOf(definition, "read") : undefined) ?? Effect.undefined
   }
 
   /** Undefined if the calling fiber may use all documents. */

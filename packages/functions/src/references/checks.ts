@@ -50,7 +50,8 @@ const mayWrite = (operation: DbOperation, path: string): boolean =>
   "rename" in operation ||
   "upsert" in operation ||
   operatorNames.some((name) => {
-    const operands = Object(operation)[name] ?? []
+    const operands = Object(operation)[name]
+    if (operands === undefined) return false
     // A default takes the place of a field that is unset.
     const paths: Array<string> = name === "unset" ? operands : Object.keys(operands)
     return paths.some((each) => fieldOf(each) === fieldOf(path))
@@ -63,25 +64,27 @@ export const keepsReferences = ({ after, definition, operation }: Applied): bool
   !after.host.references.from(definition.collection).some(({ path }) => mayWrite(operation, path))
 
 /** An id that a document had before is not checked, so that one from before the reference can still be changed. */
-export const checkTargets = Effect.fnUntraced(function* (applied: Applied, steps: Steps) {
+export const checkTargets = Effect.fnUntracedEager(function* (applied: Applied, steps: Steps) {
   const { after: source, changes, definition, operation } = applied
-  const written = changes.filter(({ after }) => after !== undefined)
-  const edges = source.host.references.from(definition.collection)
-  for (const edge of edges.filter(
-    ({ isChecked, path }) => isChecked && mayWrite(operation, path)
-  )) {
-    const [all, added] = [new Set<string>(), new Set<string>()]
-    for (const { after, before } of written) {
+  for (const edge of source.host.references.from(definition.collection)) {
+    if (!edge.isChecked || !mayWrite(operation, edge.path)) continue
+    const all: Array<string> = []
+    const added: Array<string> = []
+    for (const { after, before } of changes) {
+      if (after === undefined) continue
       const earlier = before ? yield* shownIds(applied, edge, before) : []
-      for (const id of yield* idsOf(definition, edge.path, after!)) {
-        all.add(id)
-        if (!earlier.includes(id)) added.add(id)
+      for (const id of yield* idsOf(definition, edge.path, after)) {
+        if (isId(id)) all.push(id)
+        if (!earlier.includes(id)) added.push(id)
       }
     }
-    yield* steps.dependOnIds(edge.to, [...all].filter(isId))
-    if (added.size > 0) yield* requireAll(source, edge, added, steps)
+    yield* steps.dependOnIds(edge.to, distinct(all))
+    if (added.length > 0) yield* requireAll(source, edge, distinct(added), steps)
   }
 })
+
+/** Most writes have one id, for which a set would cost more than the check. */
+const distinct = (ids: Array<string>) => (ids.length > 1 ? [...new Set(ids)] : ids)
 
 /** Without those that a cascade has yet to clear. */
 const shownIds = ({ after: source, definition }: Applied, edge: Edge, stored: Stored) => {
@@ -94,12 +97,12 @@ const shownIds = ({ after: source, definition }: Applied, edge: Edge, stored: St
   })
 }
 
-const requireAll = Effect.fnUntraced(function* (
+function* requireAll(
   source: Source,
   edge: Edge,
   ids: Iterable<string>,
   steps: Steps
-) {
+): Effect.fn.Return<void, DocumentNotFound> {
   const { to } = edge
   yield* steps.followCascades()
   const orphans = yield* orphansAt(source)
@@ -122,7 +125,7 @@ const requireAll = Effect.fnUntraced(function* (
     yield* steps.get(to.collection, id)
     return yield* new DocumentNotFound({ collection: to.collection, id })
   }
-})
+}
 
 /** A new document under the id of a deleted one would bring back what the cascade has not reached. */
 export const checkReuse = Effect.fnUntraced(function* (

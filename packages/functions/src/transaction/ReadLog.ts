@@ -3,7 +3,7 @@
  *
  * A serial run is rarely validated, so the hashes of its reads are computed only if they are asked for.
  */
-import { hashOfMatches, type ReadResult } from "@distri/store/apply/conflicts"
+import { hashOfMatches, type ReadResult, runRead } from "@distri/store/apply/conflicts"
 import type { Draft } from "@distri/store/apply/Draft"
 import type { Read } from "@distri/store/command/Command"
 import * as Work from "@distri/store/Work"
@@ -34,7 +34,9 @@ export class ReadLog {
 
   get all(): ReadonlyArray<RecordedRead> {
     for (const { draft, matches, position, query } of this.#unhashed?.splice(0) ?? []) {
-      const hash = Work.finish(hashOfMatches(draft, query.collection, matches))
+      const hash = query.count
+        ? (Work.finish(runRead(draft, query)) as ReadResult).hash
+        : Work.finish(hashOfMatches(draft, query.collection, matches))
       this.#hashed.push({ ...query, position, hash })
     }
     return this.#hashed

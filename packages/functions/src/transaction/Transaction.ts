@@ -11,12 +11,13 @@
  *
  * A handler's fibers may pause or be interrupted anywhere. So a write holds a lock and changes a copy of the draft,
  * which it publishes only after all checks have passed.
+ *
+ * The steps of a write run when they are called, unless they have to wait. So call a step only to run it at once.
  */
 import * as Context from "effect/Context"
 import type * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
-import * as Semaphore from "effect/Semaphore"
 import { applyOperation } from "@distri/store/apply/apply"
 import { type ReadResult, runRead } from "@distri/store/apply/conflicts"
 import { type Draft, getCollection } from "@distri/store/apply/Draft"
@@ -29,6 +30,7 @@ import { isId } from "@distri/store/value/Canonical"
 import { copy } from "@distri/store/value/Copy"
 import * as Work from "@distri/store/Work"
 import { inMutation, Isolation } from "@distri/rpc/calls/isolation"
+import { withIds } from "@distri/database/caller/withIds"
 import type { Any } from "@distri/database/collection/schema/Definition"
 import { storedDefinition } from "@distri/database/collection/createCollection"
 import { checkTarget } from "@distri/database/collection/schema/impossibleId"
@@ -72,6 +74,7 @@ import * as References from "./references.ts"
 import * as RequiredMembers from "./requiredMembers.ts"
 import * as Triggers from "./triggers.ts"
 import { WriteLimits } from "./WriteLimits.ts"
+import { eagerly, WriteLock } from "./WriteLock.ts"
 
 export interface Options {
   readonly random: SecureRandom.SecureRandom["Service"]
@@ -124,9 +127,11 @@ export class Transaction {
   mayReadFiles: boolean | undefined
 
   #triggerQueue: Triggers.TriggerQueue | undefined
-  #lock: Semaphore.Semaphore | undefined
+  readonly #lock = new WriteLock()
   /** Maps the ids of documents that were read alone to their collections. */
   readonly #readIds = new Map<string, string>()
+  /** The collections that `open` has found usable. */
+  readonly #opened: Array<Any> = []
   #searchCount = 0
   #aborted: Exit.Exit<never> | undefined
   #hasEnded = false
@@ -185,43 +190,47 @@ export class Transaction {
   }
 
   /** Serves a write of `db`. The methods below are its steps, in order. */
-  write(definition: Any, given: DbOperation): Effect.Effect<Returned, DbError> {
-    return this.#write(definition, given, this.host.triggers.isReachedFrom(definition.collection))
+  write(definition: Any, given: DbOperation, isCopy = false): Effect.Effect<Returned, DbError> {
+    const runsTriggers = this.host.triggers.isReachedFrom(definition.collection)
+    return this.#write(definition, given, isCopy, runsTriggers)
   }
 
   /** Leaves the triggers in their queue, for the caller to run. */
   writeInTrigger(definition: Any, given: DbOperation): Effect.Effect<Returned, DbError> {
-    return this.#write(definition, given, false)
+    return this.#write(definition, given, /* isCopy */ false, /* runsTriggers */ false)
   }
 
-  #write(definition: Any, given: DbOperation, runsTriggers: boolean) {
+  #write(definition: Any, given: DbOperation, isCopy: boolean, runsTriggers: boolean) {
     const rejection = this.run.checkUse(definition, "write")
     if (rejection) return rejection
-    const operation = copy(given)
-    const steps = Effect.gen(() => this.#authorizeAndStore(definition, operation))
-    const writing = this.#withLock(steps)
+    const operation = isCopy ? given : copy(given)
+    const writing = this.#lock.run(() => this.#authorizeAndStore(definition, operation))
     return this.run.trackWrite(runsTriggers ? this.triggerQueue.after(writing) : writing)
-  }
-
-  #withLock<A, E>(writing: Effect.Effect<A, E>): Effect.Effect<A, E> {
-    return (this.#lock ??= Semaphore.makeUnsafe(1)).withPermit(writing)
   }
 
   /** Stores what an unfinished cascade will do to a document, as a write of it would first. */
   correct(definition: Any, id: string): Effect.Effect<unknown> {
     const operation = { _tag: "DeleteDocument", collection: definition.collection, id } as const
-    const correcting = Effect.suspend(() => Corrections.upgrade(this, { definition, operation }))
-    return this.#withLock(correcting).pipe(Effect.catch(this.abort))
+    const upgrade = () => Corrections.upgrade(this, { definition, operation })
+    const correcting = this.#lock.run(function* () {
+      return yield* upgrade()
+    })
+    return correcting.pipe(Effect.catch(this.abort))
   }
 
   *#authorizeAndStore(definition: Any, given: DbOperation): Effect.fn.Return<Returned, DbError> {
-    let operation = yield* validate(this, definition, given)
+    let operation = (yield* withIds(this.options.random, given)) as DbOperation
+    const rejection = this.open(definition)
+    if (rejection) return yield* rejection
+    const parsed = validate(this, operation)
+    if (parsed instanceof Error) return yield* this.abort(parsed)
     if (this.host.triggers.of(definition.collection))
       operation = Triggers.withFixedTime(this, operation)
     // A pause costs it its slot, so that its commit can be delayed. To wait here would age its snapshot.
     if (definition.declaredBound && this.#isSerial)
       yield* this.host.throttle?.delayOf(operation as never, 4) ?? Effect.void
-    const permit = this.rules && (yield* this.rules.permitFor(definition))
+    const permitting = this.rules?.permitFor(definition)
+    const permit = permitting && (yield* permitting)
     const notFound = checkTarget(operation)
     if (notFound) return yield* notFound
     if (permit) {
@@ -229,11 +238,11 @@ export class Transaction {
       operation = yield* Collisions.hide(this, { definition, operation, permit }, authorizing)
     }
 
-    let write: Write = { definition, operation, permit }
+    let write: Write = { definition, operation, permit, parsed }
     if (mayNeed(this.host, definition))
       write = yield* Collisions.hide(this, write, Corrections.upgrade(this, write))
 
-    const storing = References.retryPastOrphans(this, definition, this.store(write))
+    const storing = References.storePastOrphans(this, write)
     const result = yield* Collisions.hide(this, write, storing)
     this.rules?.invalidate(definition, operation)
     Files.noteResult(this, definition, result)
@@ -242,7 +251,7 @@ export class Transaction {
 
   /** Stores an authorized write, or a correction that must precede it. The caller holds the lock. */
   store(write: Write): Effect.Effect<Returned, DbError> {
-    return Effect.gen(() => this.#applyAndCheck(write))
+    return eagerly(this.#applyAndCheck(write))
   }
 
   *#applyAndCheck(write: Write): Effect.fn.Return<Returned, DbError> {
@@ -332,6 +341,16 @@ export class Transaction {
     return this.open(definition) ?? Effect.mapEager(this.read(query, limit), (it) => it.matches)
   }
 
+  /** Makes the commit validate how many of these documents exist. */
+  dependOnCount(definition: Any, $in: ReadonlyArray<string>): Effect.Effect<unknown> {
+    const query = { collection: definition.collection, filter: { _id: { $in } }, count: true }
+    // A few ids make a valid read, so a serial run can leave the counting to its read log.
+    if (!this.#skipsHash || $in.length > 100) return this.select(definition, query)
+    return (
+      this.open(definition) ?? this.#record(query, this.writes.length, notYetCounted, this.draft)
+    )
+  }
+
   /** Like `read`, for one id. */
   get(collection: string, id: string): Effect.Effect<Stored | undefined> {
     // No document can ever have an invalid id, so there is nothing to validate.
@@ -383,11 +402,13 @@ export class Transaction {
 
   /** Creates the collection in the draft if it is missing. Returns a defect if the collection cannot be used. */
   open(definition: Any): Effect.Effect<never> | undefined {
+    if (this.#opened.includes(definition)) return undefined
     this.host.onUse(definition)
     if (!this.host.references.knows(definition)) return this.abort(unlisted(definition))
     const lacking = findLacking(this.host, definition, /* mayWrite */ true)
     if (lacking !== undefined) return this.abort(lacking)
-    if (getCollection(this.draft, definition.collection) !== undefined) return undefined
+    if (getCollection(this.draft, definition.collection) !== undefined)
+      return void this.#opened.push(definition)
     const creation = { _tag: "CreateCollection", ...storedDefinition(definition) } as const
     const draft = copyOf(this.draft)
     const result = Validate.check(creation) ?? Work.finish(applyOperation(draft, creation))
@@ -411,7 +432,7 @@ export class Transaction {
 
   /** Runs synchronously, unless an external engine stores the collection. */
   runShortWork<A>(collection: string, begin: () => Work.Work<A>): Effect.Effect<A> {
-    return getCollection(this.draft, collection)?.base === undefined
+    return !this.host.isExternal || getCollection(this.draft, collection)?.base === undefined
       ? Effect.succeed(Work.finish(begin()))
       : this.runWork(begin)
   }
@@ -441,6 +462,8 @@ export class Transaction {
     return this.uncorrectable ?? (hasFailedItself ? undefined : this.corrected?.excess)
   }
 }
+
+const notYetCounted: ReadResult = { _tag: "ReadResult", matches: [], hash: 0 }
 
 const runUninterruptibly = (steps: ReadonlyArray<() => Effect.Effect<unknown>>) =>
   Effect.uninterruptible(Effect.forEach(steps, Effect.suspend, { discard: true }))

@@ -70,9 +70,13 @@ const bytesAtLeast = (value: unknown, depth: number): number => {
   if (ArrayBuffer.isView(value)) return value.byteLength + 1
   if (depth > depthMax) return NaN
   let bytes = 1
-  for (const part of Array.isArray(value) ? value : Object.values(value)) {
-    bytes += bytesAtLeast(part, depth + 1)
-    if (!(bytes <= hugeBytes)) break
-  }
+  if (Array.isArray(value))
+    for (let at = 0; at < value.length && bytes <= hugeBytes; at += 1)
+      bytes += bytesAtLeast(value[at], depth + 1)
+  else
+    for (const name in value) {
+      bytes += bytesAtLeast((value as Record<string, unknown>)[name], depth + 1)
+      if (!(bytes <= hugeBytes)) break
+    }
   return bytes
 }

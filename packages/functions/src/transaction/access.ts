@@ -40,8 +40,13 @@ export const checkWritable = (tx: Transaction, write: Write, documents: Readonly
 export const checkResult = (tx: Transaction, applied: Applied) =>
   checkWritable(tx, applied, writtenIn(applied.changes))
 
-export const writtenIn = (changes: ReadonlyArray<Change | Dropped>): ReadonlyArray<Stored> =>
-  changes.flatMap((change) => (change.kind === "dropped" ? [] : (change.after ?? [])))
+export const writtenIn = (changes: ReadonlyArray<Change | Dropped>): ReadonlyArray<Stored> => {
+  // `flatMap` is slow.
+  const written: Array<Stored> = []
+  for (const change of changes)
+    if (change.kind !== "dropped" && change.after) written.push(change.after)
+  return written
+}
 
 export const getUpgraded = (tx: Transaction, definition: Any, id: string) =>
   Effect.flatMapEager(tx.get(definition.collection, id), (stored) =>

@@ -34,7 +34,6 @@ import { checkTarget } from "@distri/database/collection/schema/impossibleId"
 import { pickDefined } from "@distri/database/protocol/pickDefined"
 import { reject } from "@distri/database/protocol/refusals"
 import { selectionOf, validatorOf } from "@distri/database/collection/validators"
-import { withIds } from "@distri/database/caller/withIds"
 import { explainDuplicate } from "@distri/database/node/upgrades/transitions"
 import type { Permit } from "../access/permit.ts"
 import type { DbError, DbOperation } from "../DbWrite.ts"
@@ -51,6 +50,8 @@ export interface Write {
   readonly operation: DbOperation
   /** Present if access rules restrict the writer. */
   readonly permit?: Permit | undefined
+  /** From the validation of the handler's operation. It is ignored once a step has rewritten that. */
+  readonly parsed?: Validate.Parsed | undefined
   /** A correction only stores what reads already show, so it needs no checks. */
   readonly isCorrection?: boolean
 }
@@ -73,27 +74,23 @@ export interface Applied extends Write, Accepted, Checks.Applied {
 
 type Single = Exclude<DbOperation, { readonly _tag: "Batch" }>
 
-/** Returns the operation with ids for its new documents, or aborts if it is malformed or far too large. */
-export const validate = (tx: Transaction, definition: Any, given: DbOperation) =>
-  Effect.flatMapEager(
-    withIds(tx.options.random, given) as Effect.Effect<DbOperation>,
-    (operation): Effect.Effect<DbOperation> => {
-      const rejection = tx.open(definition)
-      if (rejection) return rejection
-      const excess = tx.writeLimits.checkSize(tx, operation)
-      if (excess) return tx.abort(excess)
-      for (const single of singlesOf(operation)) {
-        const invalid = Validate.check(single)
-        // A missing target fails later, after the rules.
-        if (invalid && !checkTarget(single))
-          return tx.abort(Limits.withCure(tx.meter.name, errorOf(invalid)))
-      }
-      // The documents that the committed batch returns are reserved for the mutation's outcome.
-      return "returning" in operation && !("filter" in operation)
-        ? tx.abort(new Error("a write of a mutation has no returning; read the document with db"))
-        : Effect.succeed(operation)
-    }
-  )
+/** Returns an error if the operation is malformed or far too large. */
+export const validate = (tx: Transaction, operation: DbOperation): Write["parsed"] | Error => {
+  const excess = tx.writeLimits.checkSize(tx, operation)
+  if (excess) return excess
+  let parsed: Write["parsed"]
+  for (const single of singlesOf(operation)) {
+    const checked = single === operation ? Validate.parse(single) : Validate.check(single)
+    if (checked?._tag === "Parsed") parsed = checked
+    // A missing target fails later, after the rules.
+    else if (checked && !checkTarget(single))
+      return Limits.withCure(tx.meter.name, errorOf(checked))
+  }
+  // The documents that the committed batch returns are reserved for the mutation's outcome.
+  return "returning" in operation && !("filter" in operation)
+    ? new Error("a write of a mutation has no returning; read the document with db")
+    : parsed
+}
 
 export const applyToCopy = (tx: Transaction, write: Write, hasFiles = false) => {
   const { definition, operation, permit } = write
@@ -120,7 +117,7 @@ const applyById = (tx: Transaction, write: Write): Effect.Effect<Accepted, DbErr
 
 const applyBlind = (tx: Transaction, write: Write): Effect.Effect<Accepted, DbError> => {
   const singles = singlesOf(write.operation)
-  const work = workOf(tx.draft, write.operation)
+  const work = workOf(tx.draft, write.operation, write.parsed)
   const applying =
     singles.length > batchMax
       ? tx.runWork(work)
@@ -197,18 +194,26 @@ export const fail = (
 }
 
 /** An external engine may repeat the work, so each repetition makes its own copy. */
-export const workOf = (original: OwnDraft, operation: DbOperation | SingleOperation) => () => {
-  const draft = copyOf(original)
-  return Work.andThen(applyOperation(draft, operation), (result) => ({ draft, result }))
-}
+export const workOf =
+  (original: OwnDraft, operation: DbOperation | SingleOperation, parsed?: Write["parsed"]) =>
+  () => {
+    const draft = copyOf(original)
+    return Work.andThen(applyOperation(draft, operation, parsed), (result) => ({ draft, result }))
+  }
 
 /** Copy-on-write: under a new edit, a write copies the tree nodes that it changes. */
 export const copyOf = (draft: OwnDraft): OwnDraft => ({
-  ...draft,
+  before: draft.before,
   state: { ...draft.state },
   edit: Tree.makeEdit(),
   changes: [],
-  returnedBytes: 0
+  language: draft.language,
+  nowMs: draft.nowMs,
+  updatedBytes: draft.updatedBytes,
+  isLarge: draft.isLarge,
+  returnedBytes: 0,
+  largeSearches: draft.largeSearches,
+  uncounted: draft.uncounted
 })
 
 export const errorOf = (refused: Refused) =>

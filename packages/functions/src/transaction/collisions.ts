@@ -12,6 +12,7 @@ import type { Stored } from "@distri/store/state/State"
 import * as Validate from "@distri/store/command/validate"
 import { isDependent, resolveAll } from "@distri/database/collection/defaults/completeUpdate"
 import { selectionOf } from "@distri/database/collection/validators"
+import { isSuccessExit } from "@distri/rpc/codec/values/Parts"
 import { prepare, type Steps } from "../upgrades/writes.ts"
 import { mayNeed } from "../upgrades/reads.ts"
 import type { DbError, DbOperation } from "../DbWrite.ts"
@@ -29,7 +30,7 @@ export const hide = <A>(
   step: Effect.Effect<A, DbError>
 ): Effect.Effect<A, DbError> => {
   const { definition, permit } = write
-  if (permit === undefined) return step
+  if (permit === undefined || isSuccessExit(step)) return step
   return Effect.catchTag(step, "DuplicateKey", (error) =>
     checkWithout(tx, write, error).pipe(
       Effect.andThen(() => getUpgraded(tx, definition, error.id)),

@@ -11,7 +11,7 @@ import type { DbError, DbOperation } from "../DbWrite.ts"
 import { keptIn } from "../references/storage.ts"
 import { Uncounted } from "../stored/uncounted.ts"
 import type { Applied, Write } from "./apply.ts"
-import { retryPastOrphans } from "./references.ts"
+import { storePastOrphans } from "./references.ts"
 import type { Transaction } from "./Transaction.ts"
 
 /** Stores the current form of the outdated documents that `write` affects. Returns the write to store next. */
@@ -33,7 +33,7 @@ export const upgrade = (tx: Transaction, write: Write): Effect.Effect<Write, DbE
 
 const storeCorrection = (tx: Transaction, write: Write, correction: SingleOperation) => {
   const { definition, operation } = write
-  const store = (each: Write) => retryPastOrphans(tx, definition, tx.store(each))
+  const store = (each: Write) => storePastOrphans(tx, each)
   const alone = { definition, operation: correction as DbOperation, isCorrection: true }
   const merged = correction._tag === "UpdateDocument" && withChangesOf(operation, correction)
   if (!merged) return store(alone)

@@ -11,6 +11,7 @@ import * as Selection from "@distri/store/query/Selection"
 import * as Base from "@distri/store/state/Base"
 import * as Work from "@distri/store/Work"
 import type { DbError, DbOperation } from "../DbWrite.ts"
+import type { Returned } from "../dbWrites.ts"
 import * as Limits from "../limits.ts"
 import * as Cascade from "../references/cascade.ts"
 import * as Checks from "../references/checks.ts"
@@ -19,7 +20,7 @@ import * as Guards from "../references/guards.ts"
 import { orphansAt } from "../references/orphans.ts"
 import { addedIn } from "../references/reuse.ts"
 import { keptIn, valuesMax } from "../references/storage.ts"
-import type { Applied } from "./apply.ts"
+import type { Applied, Write } from "./apply.ts"
 import type { Transaction } from "./Transaction.ts"
 import type { Walked } from "../references/checks.ts"
 
@@ -123,8 +124,8 @@ export const needsMarker = (tx: Transaction, { collection }: Any): boolean =>
   tx.host.references.mayRefuseCascade(collection) && !keptIn(tx.draft.state)
 
 export const mayBreak = (tx: Transaction, applied: Applied): boolean =>
-  (hasReferences(tx, applied.definition) || foreignTo(tx, applied.definition).length > 0) &&
-  !Checks.keepsReferences(applied)
+  !Checks.keepsReferences(applied) &&
+  (hasReferences(tx, applied.definition) || foreignTo(tx, applied.definition).length > 0)
 
 export const check = (tx: Transaction, applied: Applied): Effect.Effect<Walk, DbError> => {
   const { definition } = applied
@@ -182,15 +183,15 @@ export const cascade = (tx: Transaction, { changes, definition }: Applied, walk:
   )
 }
 
-/** If `storing` collides with a key that an unfinished cascade will free, frees that key now, and retries. */
-export const retryPastOrphans = <A>(
+/** Stores `write`. If it collides with a key that an unfinished cascade will free, frees that key now, and retries. */
+export const storePastOrphans = (
   tx: Transaction,
-  definition: Any,
-  storing: Effect.Effect<A, DbError>,
+  write: Write,
   holders = 0
-): Effect.Effect<A, DbError> => {
-  if (!hasReferences(tx, definition) || !keptIn(tx.draft.state)) return storing
-  return Effect.catchTag(storing, "DuplicateKey", (error) =>
+): Effect.Effect<Returned, DbError> => {
+  const { definition } = write
+  if (!hasReferences(tx, definition) || !keptIn(tx.draft.state)) return tx.store(write)
+  return Effect.catchTag(tx.store(write), "DuplicateKey", (error) =>
     Effect.gen(function* () {
       const place = { collection: definition.collection, id: error.id }
       const orphans = yield* orphansAt(tx.source())
@@ -206,7 +207,7 @@ export const retryPastOrphans = <A>(
         ? { _tag: "UpdateDocument", ...place, replace: shown.document }
         : { _tag: "DeleteDocument", ...place }
       yield* tx.store({ definition, operation, isCorrection: true })
-      return yield* retryPastOrphans(tx, definition, storing, holders + 1)
+      return yield* storePastOrphans(tx, write, holders + 1)
     })
   )
 }
@@ -254,7 +255,7 @@ const dependOnIds = (tx: Transaction, definition: Any, ids: ReadonlyArray<string
   const fresh = ids.filter((id) => !tx.hasRead(collection, id) && !known.has(`${collection}/${id}`))
   if (fresh.length === 0) return Effect.void
   for (const id of fresh) known.add(`${collection}/${id}`)
-  return Effect.forEach(Arr.chunksOf(fresh, pageMax), ($in) =>
-    tx.select(definition, { collection, filter: { _id: { $in } }, count: true })
+  return Effect.forEach(Arr.chunksOf(fresh, pageMax), (chunk) =>
+    tx.dependOnCount(definition, chunk)
   )
 }

@@ -19,7 +19,7 @@ type Constraints = ReadonlyArray<Constraint> | undefined
 interface FieldChange {
   readonly operator: Exclude<keyof Operators, "rename" | "setOnInsert">
   readonly path: string
-  readonly operand?: Value
+  readonly operand: Value | undefined
 }
 
 /**
@@ -34,12 +34,10 @@ export const constraintsOf = (schema: SchemaAST.AST, update: Operators): Constra
   for (const operator of operatorNames) {
     if (operator === "rename" || operator === "setOnInsert" || update[operator] === undefined)
       continue
-    const changes: ReadonlyArray<FieldChange> =
-      operator === "unset"
-        ? update.unset!.map((path) => ({ operator, path }))
-        : Object.entries(update[operator]).map(([path, operand]) => ({ operator, path, operand }))
-    for (const change of changes) {
-      const ofChange = cachedConstraints(schema, change)
+    const operands = update[operator]
+    for (const path of operator === "unset" ? update.unset! : Object.keys(operands)) {
+      const operand = operator === "unset" ? undefined : (operands as Fields)[path]
+      const ofChange = cachedConstraints(schema, { operator, path, operand })
       if (ofChange === undefined) return undefined
       for (const each of ofChange) constraints.push(copy(each))
     }

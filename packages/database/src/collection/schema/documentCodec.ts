@@ -21,7 +21,7 @@ import { chainOf } from "./Step.ts"
 export const upgradeFailed = "an upgrade failed"
 
 /** Used during validation in place of an `_id` that will be generated later. It has a ULID's length. */
-const placeholderId = "0".repeat(26)
+export const placeholderId = "0".repeat(26)
 
 export interface DocumentCodec<D> {
   readonly collection: string

@@ -20,7 +20,8 @@ export const schemaAt = (
   path: string
 ): Schema.Codec<unknown, unknown> | undefined => {
   let current: SchemaAST.AST | undefined = ast
-  for (const name of path.split(".")) {
+  // `split` is slow, and most paths have one segment.
+  for (const name of path.includes(".") ? path.split(".") : [path]) {
     current = childSchema(current, name)
     if (current === undefined) return undefined
   }

@@ -25,7 +25,8 @@ export interface Tested {
   readonly paths: ReadonlyArray<string>
 }
 
-export const fieldOf = (path: string): string => path.split(".", 1)[0]!
+export const fieldOf = (path: string): string =>
+  path.includes(".") ? path.split(".", 1)[0]! : path
 
 /** The top-level fields that a filter, or a list of filters, names. */
 export const fieldsIn = (filter: unknown): ReadonlyArray<string> =>
