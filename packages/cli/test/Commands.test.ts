@@ -5,10 +5,10 @@ import * as Effect from "effect/Effect"
 import * as fs from "node:fs"
 import { newFolder } from "../../harness/newFolder.ts"
 import { long } from "../../harness/tags.ts"
-import { distri } from "../src/Distri.ts"
+import { load } from "../src/Distri.ts"
 import * as Files from "../src/terminal/Files.ts"
 import { describeHealth, screen } from "../src/Status.ts"
-import { commands, startNode } from "./inProcess.ts"
+import { commands, distri, run, startNode } from "./inProcess.ts"
 
 const offline = commands()
 
@@ -36,6 +36,28 @@ it.live("[CM1] every command has --json, an example, completions and a line in t
       JSON.parse(yield* offline.error("db fnd --json")).error.message,
       /Did you mean this\? find/
     )
+  })
+)
+
+it.live("[CM40] loads only the command that it runs, with the same help and errors", () =>
+  Effect.gen(function* () {
+    const helps = distri.subcommands.flatMap((group) =>
+      group.commands.map(({ name }) => `${name} --help`)
+    )
+    const others = [
+      "--help",
+      "nodes --jsn",
+      "nodez call",
+      "constructor",
+      "enroll -h",
+      "--json db fnd",
+      "nodes --completions bash"
+    ]
+    for (const line of [...helps, ...others]) {
+      const command = yield* Effect.promise(() => load(line.split(" ")))
+      assert.deepStrictEqual(yield* run(line, { command }), yield* run(line), line)
+    }
+    assert.deepStrictEqual(pathsOf(yield* Effect.promise(() => load(["ready", "call"]))), ["ready"])
   })
 )
 

@@ -7,9 +7,8 @@ import * as Layer from "effect/Layer"
 import * as Schema from "effect/Schema"
 import { Writable } from "node:stream"
 import { long } from "../../harness/tags.ts"
-import { distri } from "../src/Distri.ts"
 import * as Program from "../src/terminal/Program.ts"
-import { startNode } from "./inProcess.ts"
+import { distri, startNode } from "./inProcess.ts"
 
 long(it.live)("[CM16] replaces an index by a build, and lists a failed build", () =>
   Effect.gen(function* () {

@@ -7,9 +7,8 @@ import { Context, Effect, Exit, Layer, Logger, Schedule, Scope, Stream } from "e
 import { RpcGroup } from "effect/rpc"
 import { Readable, Writable } from "node:stream"
 import { long } from "../../harness/tags.ts"
-import { distri } from "../src/Distri.ts"
 import * as Program from "../src/terminal/Program.ts"
-import { commands } from "./inProcess.ts"
+import { commands, distri } from "./inProcess.ts"
 
 class Die extends Service.make("Die") {}
 const die = Die.toLayer(() => Effect.die(new Error("red \u001b[31m\nsecond line")))

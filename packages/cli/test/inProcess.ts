@@ -12,20 +12,24 @@ import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import { Console as NodeConsole } from "node:console"
 import { Readable, Writable } from "node:stream"
-import { distri } from "../src/Distri.ts"
+import { load } from "../src/Distri.ts"
 import * as Program from "../src/terminal/Program.ts"
+
+export const distri = await load()
 
 interface Options {
   readonly stdin?: string | Uint8Array
   readonly isTTY?: boolean
   /** What the operator types. All three streams are then a terminal. */
   readonly typed?: string
+  /** Default: `distri`, with all subcommands. */
+  readonly command?: typeof distri
 }
 
 /** Runs `distri LINE`. Spaces separate the arguments. */
 export const run = Effect.fnUntraced(function* (
   line: string,
-  { typed, isTTY = typed !== undefined, stdin = typed ?? "" }: Options = {}
+  { command = distri, typed, isTTY = typed !== undefined, stdin = typed ?? "" }: Options = {}
 ) {
   const [out, err]: [Array<Buffer>, Array<Buffer>] = [[], []]
   const into = (pieces: Array<Buffer>) =>
@@ -37,7 +41,7 @@ export const run = Effect.fnUntraced(function* (
     stdout: into(out),
     stderr: into(err)
   }
-  const ok = yield* Program.main(distri, line.split(" ")).pipe(
+  const ok = yield* Program.main(command, line.split(" ")).pipe(
     Effect.provideService(Program.StandardStreams, streams),
     Effect.provideService(Console.Console, new NodeConsole(streams.stdout, streams.stderr)),
     Effect.isSuccess

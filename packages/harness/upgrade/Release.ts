@@ -1,5 +1,5 @@
 /** A release whose nodes and clients can be run: this checkout, or the package in `releases/previous`. */
-import * as Handshake from "@distri/rpc/wire/Handshake"
+import { release } from "@distri/rpc/wire/release"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import * as Version from "effect/Version"
@@ -34,7 +34,7 @@ const make = (folder: string, known: Omit<Release, "environment">): Release => (
 
 /** This checkout. What Node.js compiles of it is kept in `folder`. */
 export const checkout = (folder: string, programs: string): Release =>
-  make(folder, { side: "new", programs, version: Handshake.release })
+  make(folder, { side: "new", programs, version: release })
 
 const previousFolder = path.join(import.meta.dirname, "../../../releases/previous")
 

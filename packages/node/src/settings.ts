@@ -179,8 +179,9 @@ interface Postgres {
 /** In a bundle, `--inject:distri/postgres` binds this name to the export of that module. */
 declare const PostgresEngine: Postgres | undefined
 
-/** In the package `distri`, as a package of its own, and in this repository, where a dependency would be a cycle. */
+/** From a build, in the package `distri`, as a package of its own, and in this repository, where a dependency would be a cycle. */
 const postgresModules = [
+  "distri/postgres",
   "../../../postgres/src/index.js",
   "@distri/postgres",
   "../../postgres/src/index.ts"

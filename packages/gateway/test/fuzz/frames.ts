@@ -1,4 +1,5 @@
 /** Speaks the protocol without a `Client`, over TCP or the WebSocket, so that it can send what none would. */
+import { release } from "@distri/rpc/wire/release"
 import * as Handshake from "@distri/rpc/wire/Handshake"
 import * as Wire from "@distri/rpc/wire/Wire"
 import { Result } from "effect"
@@ -13,9 +14,7 @@ export interface Request {
   readonly body: Uint8Array
 }
 
-export const hello = utf8(
-  JSON.stringify({ distri: 1, protocol: Handshake.protocol, release: Handshake.release })
-)
+export const hello = utf8(JSON.stringify({ distri: 1, protocol: Handshake.protocol, release }))
 
 export const framesOf = ({ body, target, user }: Request): Array<Uint8Array> => {
   const head = {

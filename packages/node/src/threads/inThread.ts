@@ -31,6 +31,8 @@ export interface ThreadSettings {
   readonly isJavaScriptOnly: boolean
   /** From `distri dev`: the modules as the running program has read them, by URL (DA21). */
   readonly sources: ReadonlyMap<string, ModuleSource> | undefined
+  /** From `distri build`: the module that makes the thread use the bundle. */
+  readonly launcher: string | undefined
   /** Only for a worker process. A thread in the node shares the node's flags. */
   readonly inherited: InheritedFlags | undefined
 }
@@ -55,7 +57,7 @@ import { createHook } from "node:async_hooks"
 import processes from "node:child_process"
 import Module from "node:module"
 import { workerData } from "node:worker_threads"
-const { offers, port, settings: { inherited, isJavaScriptOnly, names, sources, url } } = workerData.distriThread
+const { offers, port, settings: { inherited, isJavaScriptOnly, launcher, names, sources, url } } = workerData.distriThread
 const fail = (message, stack) => port.postMessage({ _tag: "Died", error: { name: "Error", message, stack } })
 const refuse = (what) => {
   const message = 'a thread in the node cannot safely ' + what + '; remove the option isolation: "thread"'
@@ -83,7 +85,7 @@ if (!process.versions.bun && !process.versions.deno) {
   const hook = createHook({ init, trackPromises: false }).enable()
   workerData.distriThread.takeResources = () => (hook.disable(), resources.splice(0))
 }
-import(url).then(
+Promise.resolve(launcher && import(launcher)).then(() => import(url)).then(
   () => offers.length === 1
     ? offers[0]()
     : fail(url + " must call Threads.layer for " + names + " exactly once when it is imported, and not inside a function or layer"),

@@ -47,6 +47,7 @@ export const makeSpawn = Effect.fnUntraced(function* (
       isolation,
       isJavaScriptOnly: isolation === "thread" && whyNoProcesses() === undefined,
       sources: getEnvironmentData("@distri/cli/dev/threadSources") as ThreadSettings["sources"],
+      launcher: getEnvironmentData("@distri/cli/build/launcher") as ThreadSettings["launcher"],
       inherited: isolation === "process" ? flags : undefined
     }
   }

@@ -7,14 +7,13 @@
  */
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
+import { release } from "./release.ts"
 import { NodeId } from "./UpdateInfo.ts"
 import type { Connection } from "../transport/Transport.ts"
 import { VersionMismatch } from "../request/RpcError.ts"
 
 /** The protocol versions that this release supports. The ranges of two sides must overlap. */
 export const protocol = { min: 2, max: 2 }
-/** The version of this release. */
-export const release = "0.6.0"
 /**
  * The oldest release that this one talks to (CL28). Earlier ones have the same protocol, but would skip triggers,
  * bounds and holds.

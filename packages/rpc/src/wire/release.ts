@@ -1,0 +1,2 @@
+/** The version of this release. */
+export const release = "0.6.0"
