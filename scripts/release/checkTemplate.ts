@@ -1,6 +1,6 @@
 /**
- * Creates a project with the packed `create-distri`, and follows docs/operating/postgres.md in it: first with
- * the release of Effect that the template pins, and with `--all` then with the newest.
+ * Creates a project with the packed `create-distri`, and runs its build. Then follows docs/operating/postgres.md
+ * in it: first with the release of Effect that the template pins, and with `--all` then with the newest.
  *
  *   node scripts/release/checkTemplate.ts [--all]
  *
@@ -14,6 +14,7 @@ import { reportSkipped } from "../../packages/harness/missingProgram.ts"
 import * as Postgres from "../../packages/harness/postgres/Postgres.ts"
 import { withRepeats } from "../../packages/harness/repeats.ts"
 import { answerHelp } from "../help.ts"
+import { checkBuild } from "./builtTemplate.ts"
 import { createProject, effectIn, packed, project, shared } from "./projects.ts"
 import { run, start, usersEnvironment as env } from "./shell.ts"
 
@@ -55,6 +56,7 @@ const followGuide = async () => {
 await createProject(terminal.cwd, (flags) =>
   run(`npx -y file:${packed().creator} my-app${flags}`, { cwd: shared, env })
 )
+await checkBuild(terminal.cwd)
 for (const file of ["postgres.ts", "services.ts", "client.ts"])
   cpSync(join("examples/hello", file), join(terminal.cwd, "hello", file))
 await followGuide()

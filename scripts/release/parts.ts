@@ -163,9 +163,16 @@ export const parts: Readonly<Record<string, Part>> = {
     ]
   },
   template: {
-    summary: "the packed create-distri, with the PostgreSQL guide; --all adds the newest Effect",
+    summary:
+      "the packed create-distri, built, and with the PostgreSQL guide; --all adds the newest Effect",
     steps: acceptingAll("node scripts/release/checkTemplate.ts"),
-    covers: [...build, ...template, "docs/**/postgres*.md", "scripts/release/checkTemplate.ts"]
+    covers: [
+      ...build,
+      ...template,
+      "packages/cli/src/build/**",
+      "docs/**/postgres*.md",
+      "scripts/release/{builtTemplate,checkTemplate}.ts"
+    ]
   },
   runtimes: {
     summary: "an esbuild bundle; --all adds two more bundles, Bun and Deno",
