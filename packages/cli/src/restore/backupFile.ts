@@ -1,12 +1,15 @@
 /** Reads a backup without running out of memory: as streams of its collections, or whole if it fits. */
 import * as Effect from "effect/Effect"
+import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import { sumAll } from "effect/Number"
 import { Backup } from "@distri/core"
 import { Load } from "@distri/rpc/base/Load"
 import * as Sha256 from "@distri/rpc/base/sha256"
 import { FileRecords } from "@distri/database/node/files/fileRecords"
+import { Output } from "@distri/functions/transaction/triggerOutputs"
 import {
+  declarationsCollection,
   outputsCollection,
   schedulesCollection
 } from "@distri/database/node/replica/systemCollections"
@@ -119,8 +122,13 @@ export const openCollections = Effect.fnUntraced(function* (file: string, source
     definition: { indexes: definitionOf(stored).indexes },
     documents: read(schedulesCollection, Base.size(stored))
   }
-  const hasOutputs = Tree.get(verified.state.collections, outputsCollection) !== undefined
-  return { collections, schedules, hasOutputs }
+  const recorded = Tree.get(verified.state.collections, outputsCollection)
+  const listed = recorded ? read(outputsCollection, Base.size(recorded)) : Stream.empty
+  // The release that began to record declarations also began to record outputs.
+  const outputs =
+    Tree.get(verified.state.collections, declarationsCollection) &&
+    (yield* Stream.runCollect(Stream.map(listed, (it) => Schema.decodeUnknownSync(Output)(it))))
+  return { collections, schedules, outputs }
 })
 
 /** The record of the collection is in the chunk at `offset`, and its documents follow it. */

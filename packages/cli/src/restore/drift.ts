@@ -75,7 +75,7 @@ export const refuse = Effect.fnUntraced(function* (request: Request) {
     })
     if (wrong.length > 0)
       return yield* failCommand(
-        `triggers keep numbers in ${name} that are wrong now, as after an interrupted restore, so nothing was restored: ${describe(wrong)}\nrecompute them from the documents that exist, and repeat the command; or undo all later changes with --filter and --drop; if the application also writes them, add --run-trigger ${unnamed}`
+        `triggers keep numbers in ${name} that are wrong now, as after an interrupted restore, so nothing was restored: ${describe(wrong)}\nrecompute them from the documents that exist, and repeat the command; or undo all later changes with --filter and --drop; to leave them as they are, as when the application also writes them, add --run-trigger ${unnamed}`
       )
   }
 })

@@ -11,7 +11,8 @@ import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import * as Stream from "effect/Stream"
 import type { Checked } from "../db/dataPath.ts"
-import type { Plan } from "../loading/plan.ts"
+import { ofAll, type Plan, type Source } from "../loading/plan.ts"
+import type { Upgrade } from "../loading/upgrading.ts"
 
 export type Writes = Pick<(typeof RestoreDocuments.successSchema)["Type"], "rows" | "written">
 
@@ -53,6 +54,19 @@ export const trace = Effect.fnUntraced(function* <E>(
 
 export const replay = (collection: string, all: Replay["changes"], filter?: Fields) =>
   probe(all, (changes) => ({ _tag: "Replay", collection, changes }), filter)
+
+/** Compares a collection with the backup, which may lack it. */
+export const compareWhole = (
+  {
+    backup,
+    checked,
+    upgrade
+  }: { backup: ReadonlyArray<Source>; checked: Checked; upgrade: Upgrade },
+  name: string
+) => {
+  const absent = { name, definition: {}, count: 0, documents: Stream.empty }
+  return ofAll(checked, upgrade, backup.find((each) => each.name === name) ?? absent)
+}
 
 /** Each document that differs from the backup, with its version there. */
 export const changesIn = ({ newer, same, source }: Plan) =>

@@ -7,11 +7,11 @@
  * those changes, and another replays them to the triggers.
  */
 import { Client } from "@distri/core"
-import { isOffered } from "@distri/core/operator/editing"
+import { ifAvailable, isOffered } from "@distri/core/operator/editing"
 import { listTriggers } from "@distri/core/operator/triggers"
 import type { ReferenceInfo } from "@distri/features/upgrades/DataServices"
 import {
-  ListOutputs,
+  MergeOutputs,
   RestoreDocuments,
   type Rows,
   type TriggerWrite
@@ -28,7 +28,7 @@ import * as Deletions from "../db/deletions.ts"
 import { failCommand } from "../terminal/Program.ts"
 import * as Drift from "./drift.ts"
 import * as Plan from "../loading/plan.ts"
-import { replay, trace, type Writes } from "./probes.ts"
+import { compareWhole, replay, trace, type Writes } from "./probes.ts"
 import * as Rewinds from "./rewinds.ts"
 import type { Opened } from "./backupFile.ts"
 import { sparing } from "./sparing.ts"
@@ -41,8 +41,8 @@ export type Choices = Record<"rewinds" | "runTriggers" | "skipTriggers", Readonl
 
 export const list = Effect.fnUntraced(function* (
   checked: Checked,
-  { collections, hasOutputs }: Opened,
-  { rewinds, runTriggers, skipTriggers }: Choices
+  { collections, outputs }: Opened,
+  { dryRun, rewinds, runTriggers, skipTriggers }: Choices & { readonly dryRun: boolean }
 ) {
   const all = checked.size === 0 ? [] : yield* Client.use(listTriggers)
   const handled = all.filter(({ isHistory }) => !isHistory)
@@ -54,9 +54,13 @@ export const list = Effect.fnUntraced(function* (
     )
   for (const name of rewinds.filter((it) => !collections.some((each) => each.name === it)))
     yield* failCommand(`--rewind names "${name}", but the backup has no such collection`)
+  const client = yield* Client
+  const merging = client.call(MergeOutputs, { outputs: outputs ?? [], isDryRun: dryRun })
+  const hasOutputs = outputs !== undefined && outputs.length + handled.length > 0
   return {
     all,
-    hasOutputs,
+    /** What triggers have written, here or in the backup. A later restore of an earlier backup needs those too. */
+    outputs: hasOutputs ? yield* ifAvailable(client, MergeOutputs, merging) : outputs,
     rewinds,
     /** The collections whose triggers have handlers. */
     firing: Arr.dedupe(handled.map(({ collection }) => collection)),
@@ -92,7 +96,9 @@ export const examine = Effect.fnUntraced(function* (request: Request, wanted: Pa
     yield* refuseCleared(part, changes)
     yield* refuseAppended(request, part, sealed, changes)
   }
-  yield* Rewinds.refuse({ ...request, ...compared, part, outputs: yield* outputsFor(request) })
+  yield* Rewinds.refuse({ ...request, ...compared, part })
+  for (const changes of part)
+    yield* Rewinds.refuseLagging({ ...request, ...compared, part }, changes)
   return { client: sparing(client, request, part, sealed), part }
 })
 
@@ -113,8 +119,7 @@ export const examineFields = Effect.fnUntraced(function* (
       return yield* failCommand(
         `triggers derive ${field} of "${id}" of ${name} from changes in ${cause} that would stay, so nothing was restored; leave that document out with --filter, or recompute the field`
       )
-  const outputs = yield* outputsFor(request)
-  yield* Rewinds.refuse({ ...request, ...compared, part, fields, outputs })
+  yield* Rewinds.refuse({ ...request, ...compared, part, fields })
   return sparing(client, request, [], new Set())
 })
 
@@ -143,10 +148,9 @@ type Derived = Map<string, Dependency>
 /** Compares each collection that has triggers with the backup, and follows the cascades of the restore's deletes. */
 const compare = Effect.fnUntraced(function* ({ backup, checked, firing }: Request, part: Part) {
   const upgrade = yield* Upgrading.make
-  const plans = yield* Effect.forEach(firing, (name) => {
-    const absent = { name, definition: {}, count: 0, documents: Stream.empty }
-    return Plan.ofAll(checked, upgrade, backup.find((each) => each.name === name) ?? absent)
-  })
+  const plans = yield* Effect.forEach(firing, (name) =>
+    compareWhole({ backup, checked, upgrade }, name)
+  )
   const { isDeleted } = yield* Deletions.follow(
     checked,
     part.map(({ remove, source }) => ({ collection: source.name, ids: [...remove] })),
@@ -156,9 +160,6 @@ const compare = Effect.fnUntraced(function* ({ backup, checked, firing }: Reques
   return { firing: plans, isDeleted, stays, upgrade }
 })
 type Comparison = Effect.Success<ReturnType<typeof compare>>
-
-const outputsFor = ({ hasOutputs }: Request) =>
-  hasOutputs ? Client.use(({ call }) => call(ListOutputs, undefined)) : Effect.undefined
 
 const findDerived = Effect.fnUntraced(function* (
   request: Request,

@@ -18,6 +18,8 @@ interface Kind {
   /** What a new invoice has, and its later updates. */
   readonly steps?: ReadonlyArray<object>
   readonly isDue: (after: any, before: any) => boolean | Effect.Effect<boolean, never, any>
+  /** The invoices in the backup. */
+  readonly first?: ReadonlyArray<string>
   readonly numbered?: (n: number) => object
 }
 
@@ -79,14 +81,14 @@ const start = Effect.fnUntraced(function* (kind: Kind) {
       )
     )
   for (const id of ["a", "b"]) yield* node.succeed(`db add tenants {"_id":"${id}","last":0}`)
-  for (const id of ["a1", "b1"]) yield* invoice(id)
+  for (const id of kind.first ?? ["a1", "b1"]) yield* invoice(id)
   yield* node.succeed(`backup ${file}`)
   const counters = Effect.map(node.json("db find tenants"), (all) => all.map(({ last }) => last))
   return { ...node, counters, file, invoice, restore: `restore ${file}` }
 })
 
 const derived =
-  /may have written last of "a" of tenants for changes in invoices .* nothing was restored.*--rewind tenants/
+  /may have written last of "a" of tenants for a change of "\w+" of invoices .* nothing was restored.*--rewind tenants/
 
 for (const [name, kind] of Object.entries(kinds))
   it.live(`[BK42] a counter is not rewound while a newer invoice stays: ${name}`, () =>
@@ -150,6 +152,57 @@ it.live("[BK42] with a backup that has no record of outputs, every field is in d
     yield* succeed(`${restore} ${flags}`)
   })
 )
+
+it.live("[BK42] [BK43] a new cloud protects the counter of the backup that it has got", () =>
+  Effect.gen(function* () {
+    const { file, invoice, succeed } = yield* start({ ...optional, first: [] })
+    yield* Effect.andThen(invoice("a2"), succeed(`backup ${file}-later`))
+    const other = yield* start({ ...optional, first: [] })
+    const later = `restore ${file}-later --on-conflict replace --collection invoices`
+    assert.match(yield* other.error(`${later} --dry-run`), /last of "a" of tenants is lower than/)
+    yield* other.succeed(`${later} --collection tenants`)
+    const earlier = `restore ${file} --collection tenants --on-conflict replace`
+    assert.match(yield* other.error(earlier), derived)
+    assert.deepEqual(yield* other.counters, [1, 0])
+  })
+)
+
+const ways = {
+  updates: (last: number) => db(Tenants).update("a", { set: { last } }),
+  "deletes and adds": (last: number) =>
+    Effect.andThen(db(Tenants).delete("a"), db(Tenants).add({ _id: "a", last }))
+}
+
+for (const [way, count] of Object.entries(ways))
+  it.live(
+    `[BK42] a cart that is gone has taken a number, from a trigger that ${way} the counter`,
+    () =>
+      Effect.gen(function* () {
+        class Carts extends Collection.make("carts", {
+          document: Struct({ _id }),
+          triggers: ["pay"]
+        }) {}
+        const trigger = Carts.trigger("pay", function* ({ after, id }) {
+          if (!after) return
+          const n = (yield* db(Tenants).getOrFail("a")).last + 1
+          yield* Effect.andThen(count(n), db(Numbers).add({ _id: id, n }))
+        })
+        const node = yield* startNode({ collections: [Tenants, Numbers, Carts] }, trigger as never)
+        const file = `${yield* newFolder}/backup`
+        for (const line of [
+          `db add tenants {"_id":"a","last":0}`,
+          `backup ${file}`,
+          `db add carts {"_id":"c"}`,
+          "db delete carts c"
+        ])
+          yield* node.succeed(line)
+        const line = `restore ${file} --collection tenants --on-conflict replace`
+        assert.match(
+          yield* node.error(line),
+          /last of "a" of tenants for a change of "c" of numbers/
+        )
+      })
+  )
 
 it.live("[BK42] a voucher that a newer order has taken does not become free again", () =>
   Effect.gen(function* () {

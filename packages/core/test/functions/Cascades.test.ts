@@ -484,6 +484,29 @@ onPostgres(test)(
   withDesks
 )
 
+for (const [maxDocuments, outcome] of [
+  [200, "Failure"],
+  [251, "Success"]
+] as const)
+  test(
+    `[FL1] a swap across batches ends or does not begin, with room for ${maxDocuments} documents`,
+    function* (cloud) {
+      yield* run(cloud, orgs.add({ _id: "a" }))
+      const all = Array.from({ length: 240 }, (_, at) => desk(at, "a"))
+      yield* run(cloud, desks.addAll(all))
+      const rotated = Stream.fromArray(all.map((it) => ({ ...it, place: (it.place + 1) % 240 })))
+      // Another writer takes the room of the deleted document.
+      const more = Array.from({ length: 10 }, (_, at) => ({ _id: `o${at}` }))
+      const onProgress = yield* once(run(cloud, orgs.addAll(more)))
+      const options = { onConflict: "replace", onProgress: () => onProgress } as const
+      const { _tag } = yield* Effect.result(
+        bulkLoad(cloud.client.documents, "desks", rotated, options)
+      )
+      assert.deepEqual([_tag, yield* cloud.client.documents.count("desks")], [outcome, 240])
+    },
+    { ...withDesks, databaseLimits: { maxDocuments } }
+  )
+
 const withGate = Effect.flatMap(Host.make("loading"), Gate.make)
 const loaders = [
   ["however slow it is", (cloud: Cloud) => Effect.succeed(cloud.client.documents), "7 seconds"],

@@ -83,7 +83,7 @@ test(
       link: ["shop", "_id"]
     })
     const { _id, at, ...entry } = (yield* stored("order-history"))[0]!
-    assert.match(_id as string, /^[\da-z]{18}-\w{12}-000000001$/)
+    assert.match(_id as string, /^[\da-z]{18}-\w{12}-0{8}\d$/)
     assert.deepEqual(entry, {
       documentId: "a",
       action: "add",

@@ -97,8 +97,8 @@ test("[TG1] a node does not write a collection with triggers that it does not li
         [orders.deleteAll({ cents: { $gt: 10 } }), "b 20>undefined,c 30>undefined"]
       ] as const
       yield* open(cloud)
-      // The first mutation of each kind may run twice, to enable a language.
-      yield* run(cloud, orders.updateAll({ cents: 0 }, { mul: { cents: 2 } }))
+      // The first mutation of each kind may run twice, to enable a language or to record an output.
+      for (const cents of [-1, -1]) yield* run(cloud, orders.updateAll({}, { mul: { cents } }))
       for (const [write, expected] of cases) {
         seen.length = 0
         assert.equal(yield* run(cloud, write), "done")

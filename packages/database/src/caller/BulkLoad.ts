@@ -13,7 +13,7 @@ import type { Document, Fields } from "@distri/store/value/Value"
 import * as Options from "@distri/rpc/base/Options"
 import { AddAllFailed } from "../collection/schema/CollectionError.ts"
 import type { Description, Documents } from "../protocol/Documents.ts"
-import { swapKeyPrefix } from "../protocol/swapKey.ts"
+import { firstSwapKeyPrefix, swapKeyPrefix } from "../protocol/swapKey.ts"
 import { type Invalid, ReplacePlan, type Step, upsertOf } from "./replacePlan.ts"
 
 /** @category models */
@@ -210,7 +210,8 @@ const commit = Effect.fnUntraced(function* <E>(
         : step.operation
     )
     const swaps = isPart && operations.some(({ _tag }) => _tag !== "UpdateDocument")
-    const options = swaps ? { timeout, idempotencyKey: yield* newKey(swapKeyPrefix) } : { timeout }
+    const prefix = swapped.size === 0 ? firstSwapKeyPrefix : swapKeyPrefix
+    const options = swaps ? { timeout, idempotencyKey: yield* newKey(prefix) } : { timeout }
     const result = yield* Effect.result(target.execute({ _tag: "Batch", operations }, options))
     if (result._tag === "Success") {
       for (const step of swaps ? steps : [])

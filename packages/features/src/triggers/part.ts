@@ -4,13 +4,11 @@ import { identity } from "effect/Function"
 import type * as SchemaAST from "effect/SchemaAST"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
-import { outputsCollection } from "@distri/database/node/replica/systemCollections"
 import { findStoredExpiry } from "@distri/database/node/triggers/triggerGate"
 import { inForce, withRecord } from "@distri/database/node/triggers/triggerRecords"
 import type { Triggers } from "@distri/database/node/triggers/triggers"
 import { dissentOf, isAlike } from "@distri/database/node/pure/TriggersInForce"
 import * as Host from "@distri/functions/Host"
-import { createIfMissing } from "@distri/functions/references/notices"
 import type { Any } from "@distri/database/collection/schema/Definition"
 import {
   declaredFieldsOf,
@@ -25,12 +23,7 @@ import type { NodePart, NodeSetup } from "../node/NodePart.ts"
 import { maintain, makeSurvey } from "./records.ts"
 
 export const part = ({ node, triggers }: NodeSetup, isComputeOnly: boolean): NodePart => {
-  const beforeReady = Effect.fnUntraced(function* () {
-    // If this fails, as in a full database, a restore takes the outputs for unknown (BK42).
-    if (triggers.all.some(({ handler }) => handler))
-      yield* Effect.ignore(createIfMissing(yield* Host.make(node), outputsCollection))
-    yield* maintain(node, (yield* Database).host!, isComputeOnly)
-  })
+  const beforeReady = () => Database.use(({ host }) => maintain(node, host!, isComputeOnly))
   if (triggers.all.length === 0) return { beforeReady }
   for (const { history, source } of triggers.all) if (history) checkHistory(history, source)
   return { services: [ListTriggers], handlers: Layer.unwrap(start(triggers, node)), beforeReady }

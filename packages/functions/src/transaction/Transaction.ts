@@ -72,6 +72,7 @@ import { readerOf } from "./reader.ts"
 import { ReadLog } from "./ReadLog.ts"
 import * as References from "./references.ts"
 import * as RequiredMembers from "./requiredMembers.ts"
+import type { Output } from "./triggerOutputs.ts"
 import * as Triggers from "./triggers.ts"
 import { WriteLimits } from "./WriteLimits.ts"
 import { eagerly, WriteLock } from "./WriteLock.ts"
@@ -110,6 +111,7 @@ export class Transaction {
   readonly changes: Draft["changes"] = []
   /** The collections that exist only in the draft. A commit cannot validate reads of them. */
   missingCollections: Set<Any> | undefined
+  missingOutputs: Array<Output> | undefined
 
   /** The read at which `stopAt` interrupted the handler. */
   stoppedAt: Read | undefined
@@ -364,6 +366,11 @@ export class Transaction {
       (read) => this.#record(query, position, read, skipsHash ? draft : undefined)
     )
     return Effect.mapEager(result, ({ matches }) => matches[0])
+  }
+
+  /** Records a count that was taken elsewhere, as of the snapshot. */
+  dependOn({ hash, position, ...query }: RecordedRead): Effect.Effect<unknown> {
+    return this.#record(query, position, { _tag: "ReadResult", matches: [], hash })
   }
 
   /** If true, the commit already fails when that document changes. False negatives are possible. */

@@ -16,6 +16,7 @@ import { eventsCollection } from "@distri/database/node/replica/systemCollection
 import type { WriteError } from "@distri/database/protocol/DatabaseError"
 import type { Documents } from "@distri/database/protocol/Documents"
 import type { Transaction } from "./Transaction.ts"
+import * as Outputs from "./triggerOutputs.ts"
 
 /** `position` is the number of writes that the read has seen. */
 export type RecordedRead = NonNullable<(typeof Batch.Type)["reads"]>[number]
@@ -103,8 +104,9 @@ const largestDelete = (writes: ReadonlyArray<RecordedWrite>) =>
     undefined
   )
 
-/** Whether the cloud has the collections that the batch needs. */
-export const canCommit = (tx: Transaction): boolean => tx.missingCollections === undefined
+/** Whether the cloud has the collections that the batch needs, and the record of what its triggers write. */
+export const canCommit = (tx: Transaction): boolean =>
+  tx.missingCollections === undefined && tx.missingOutputs === undefined
 
 /** Whether its writes may join a serial entry. */
 export const canAppend = (tx: Transaction): boolean => canCommit(tx) && !isLarge(tx)
@@ -115,7 +117,10 @@ export const createMissingCollections = (tx: Transaction, documents: Documents) 
     each.declaredBound
       ? Effect.andThen(createWithBound(documents, each), create(documents, each))
       : create(documents, each)
-  ) as Effect.Effect<unknown, WriteError>
+  ).pipe(Effect.andThen(Outputs.store(documents, tx.missingOutputs ?? []))) as Effect.Effect<
+    unknown,
+    WriteError
+  >
 
 /** Whether the writes need free space in the database, and how much. */
 export const grows = (...transactions: ReadonlyArray<Transaction>): Growth =>

@@ -240,12 +240,8 @@ const guardChosenIds = Effect.fnUntraced(function* (tx: Transaction) {
   const open = (definition: Any) => tx.open(definition) ?? Effect.void
   for (const [collection, ids] of usageOf(tx).chosenIds)
     for (const values of Arr.chunksOf(new Set(ids), valuesMax))
-      for (const { hash, position, ...read } of yield* Guards.ofIds(
-        source,
-        { collection, values },
-        open
-      ))
-        tx.readLog.add(read, position, hash)
+      for (const guard of yield* Guards.ofIds(source, { collection, values }, open))
+        yield* tx.dependOn(guard)
 })
 
 /** Records only a count, so that updates of these documents do not conflict. */

@@ -1,22 +1,22 @@
 /**
  * Records which fields the triggers of a collection have ever written, so that a restore need not guess (BK42).
  *
- * A trigger that numbers invoices skips those that have a number, so no dry run reaches its counter. An *output* is
- * stored in the commit of the first write of its kind, and later writes cost only a lookup. This is a stored format.
+ * A trigger that numbers invoices skips those that have a number, so no dry run reaches its counter. A transaction
+ * cannot commit the first write of a kind until that *output* is stored, as if it lacked a collection. Later writes
+ * cost only a lookup. This is a stored format.
  */
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
-import { getCollection } from "@distri/store/apply/Draft"
-import * as Fingerprint from "@distri/store/value/Fingerprint"
 import { equals } from "@distri/store/value/Compare"
+import * as Fingerprint from "@distri/store/value/Fingerprint"
 import type { Fields } from "@distri/store/value/Value"
 import type { Change } from "@distri/store/watch/Change"
-import * as Collection from "@distri/database/collection/Collection"
 import { idsAt } from "@distri/database/collection/checkedReferences"
 import {
   isSystemCollection,
   outputsCollection
 } from "@distri/database/node/replica/systemCollections"
+import type { Documents } from "@distri/database/protocol/Documents"
 import { allIn } from "../stored/records.ts"
 import type { Changed } from "./history.ts"
 import type { Transaction } from "./Transaction.ts"
@@ -34,28 +34,27 @@ export const Output = Schema.Struct({
 })
 export type Output = typeof Output.Type
 
-class Outputs extends Collection.make(outputsCollection, {
-  document: Schema.Struct({ _id: Schema.String, ...Output.fields })
-}) {}
-
-/** The names of fields may be data. Beyond this many outputs, a new one covers its whole collection. */
-const outputsMax = 500
+/** The names of fields may be data. Beyond this many outputs between two collections, one covers all their writes. */
+const outputsMax = 32
 
 export const changedFields = (before: Fields, after: Fields): Array<string> =>
   Object.keys({ ...before, ...after }).filter((name) => !equals(before[name], after[name]))
 
-/** `written` is what a trigger of `source` has changed for `changed`. It may be empty. */
-export const record = (
+/** Notes the outputs that are not stored yet. `written` is what a trigger of `source` has changed for `changed`. */
+export const note = (
   tx: Transaction,
   source: string,
   changed: Changed,
   written: ReadonlyArray<Change>
 ): Effect.Effect<void> =>
-  Effect.flatMapEager(allIn<Output>(tx.source(), outputsCollection), (stored) => {
-    const known = stored.filter((each) => each.source === source)
-    const count = known.length
-    const add = (output: Output) => {
-      if (!known.some((each) => covers(each, output))) known.push(output)
+  Effect.mapEager(allIn<Output>(tx.source(), outputsCollection), (stored) => {
+    const known = [...stored, ...(tx.missingOutputs ?? [])].filter((it) => it.source === source)
+    const add = (given: Output) => {
+      if (known.some((each) => covers(each, given))) return
+      const { collection } = given
+      const isFull = known.filter((it) => it.collection === collection).length >= outputsMax
+      known.push(isFull ? { source, collection } : given)
+      ;(tx.missingOutputs ??= []).push(known.at(-1)!)
     }
     for (const change of written) {
       const { after, before, collection, id, kind } = change
@@ -63,23 +62,20 @@ export const record = (
       if (isOwn || kind === "expired" || isSystemCollection(collection)) continue
       const link = linkOf(tx, source, changed, change)
       const output = { source, collection, kind, ...(link && { link }) }
-      if (stored.length + known.length - count >= outputsMax) add({ source, collection })
-      else if (kind !== "updated") add(output)
+      if (kind !== "updated") add(output)
       else
         for (const field of changedFields(before!.document, after!.document))
           add({ ...output, field })
     }
     // A document that has moved no longer tells where its earlier writes went.
-    for (const { link, ...output } of known.slice())
-      if (link && hasMoved(changed, link[0])) add(withoutId(output))
-    // A backup that lacks the collection says that its outputs are unknown.
-    if (known.length === count || !getCollection(tx.draft, outputsCollection)) return Effect.void
-    return Effect.forEach(known.slice(count), (output) => store(tx, output), { discard: true })
+    for (const { link: _, ...output } of known.filter(
+      (it) => it.link && hasMoved(changed, it.link[0])
+    ))
+      add(output)
   })
 
-const withoutId = ({ _id, ...output }: Output & { readonly _id?: string }): Output => output
-
-const covers = (known: Output, { collection, field, kind, link }: Output) =>
+export const covers = (known: Output, { collection, field, kind, link, source }: Output): boolean =>
+  known.source === source &&
   known.collection === collection &&
   (known.kind === undefined || (known.kind === kind && known.field === field)) &&
   (known.link === undefined || (known.link[0] === link?.[0] && known.link[1] === link[1]))
@@ -92,12 +88,9 @@ const linkOf = ({ host }: Transaction, source: string, changed: Changed, change:
     "_id",
     ...host.references.from(collection).map(({ path }) => path)
   ]
-  const [origin, target] = [
-    (changed.after ?? changed.before)!,
-    (change.after ?? change.before)!.document
-  ]
+  const origin = (changed.after ?? changed.before)!
   for (const to of pathsIn(change.collection))
-    for (const id of idsAt(target, to)) {
+    for (const id of idsAt((change.after ?? change.before)!.document, to)) {
       const from =
         pathsIn(source).find((path) => idsAt(origin, path).includes(id)) ??
         Object.keys(origin).find((name) => origin[name] === id && !name.includes("."))
@@ -106,15 +99,22 @@ const linkOf = ({ host }: Transaction, source: string, changed: Changed, change:
   return undefined
 }
 
-const store = (tx: Transaction, output: Output) => {
-  const id = Fingerprint.of(JSON.stringify(output)).toString(36)
-  const upsert = {
-    _tag: "UpdateDocument",
-    collection: outputsCollection,
-    id,
-    upsert: true
-  } as const
-  return tx
-    .storeUnchecked(Outputs, { ...upsert, replace: output as Fields })
-    .pipe(Effect.catch(tx.abort))
-}
+/** Also in a full database, like every write of a system collection. */
+export const store = Effect.fnUntraced(function* (
+  documents: Documents,
+  outputs: ReadonlyArray<Output>
+) {
+  if (outputs.length === 0) return
+  const collection = outputsCollection
+  yield* Effect.catchTag(
+    documents.execute({ _tag: "CreateCollection", collection }),
+    "CollectionExists",
+    () => Effect.void
+  )
+  const upsert = (output: Output) => {
+    const { _id, ...replace } = output as Fields
+    const id = Fingerprint.of(JSON.stringify(replace)).toString(36)
+    return documents.execute({ _tag: "UpdateDocument", collection, id, replace, upsert: true })
+  }
+  yield* Effect.forEach(outputs, upsert, { concurrency: 8, discard: true })
+})

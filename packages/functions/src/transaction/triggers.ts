@@ -226,7 +226,7 @@ export class TriggerQueue {
         )
       }
       if (!history)
-        yield* Outputs.record(
+        yield* Outputs.note(
           tx,
           source.collection,
           changed,

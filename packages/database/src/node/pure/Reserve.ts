@@ -10,7 +10,7 @@ import * as Tree from "@distri/store/tree/Tree"
 import { amountsOf, type Limit } from "./Capacity.ts"
 
 /** The size of the reserve, as a fraction of each limit. */
-const reserveRatio = 0.1
+export const reserveRatio = 0.1
 
 /** The states before and after the writes of one transaction. */
 export interface DryRun {

@@ -15,6 +15,7 @@ import type { Memory } from "@distri/rpc/base/Load"
 import { Overloaded } from "@distri/rpc/request/RpcError"
 import { DatabaseFull } from "../../protocol/DatabaseError.ts"
 import * as Capacity from "../pure/Capacity.ts"
+import { firstSwapKeyPrefix, swapKeyPrefix } from "../../protocol/swapKey.ts"
 import * as Reserve from "../pure/Reserve.ts"
 import { systemPrefix, systemWriteError } from "./systemCollections.ts"
 
@@ -103,6 +104,12 @@ export const limitError = (
     return new Overloaded({ retryAfterMs: 5000, reason: "memory" })
   if (grows === false) return undefined
   const { documents } = state
+  if (hasKey(command, swapKeyPrefix) && command.operation._tag === "Batch") {
+    // A swap that has begun must be able to add again what it has deleted.
+    const { isFull, utilization } = usageOf(state, limits)
+    if (isFull && beginsSwap(command)) return new DatabaseFull({ bytes: Size.of(state), documents })
+    if (utilization < 1 + Reserve.reserveRatio) return undefined
+  }
   const { maxBytes, maxDocuments } = limits.capacity()
   const { operation } = command
   const isRefused =
@@ -115,6 +122,11 @@ export const limitError = (
     (limits.heap.isFull(state) && lacksRoom(state, limits, "memory", grows))
   return isRefused ? new DatabaseFull({ bytes: Size.of(state), documents }) : undefined
 }
+
+const hasKey = ({ sender }: Command, prefix: string) =>
+  sender._tag === "Key" && sender.key.startsWith(prefix)
+
+export const beginsSwap = (command: Command): boolean => hasKey(command, firstSwapKeyPrefix)
 
 /** For a `limit` that is reached. Each transaction must fit by itself, because a later one may not commit. */
 const lacksRoom = (state: State, limits: Limits, limit: Capacity.Limit, grows: Growth) => {

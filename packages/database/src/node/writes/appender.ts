@@ -15,7 +15,13 @@ import { Ambiguous, type AppendError, type ReplicatedLog } from "@distri/log/pro
 import type { Pacer } from "../../caller/pacer.ts"
 import type { WriteError } from "../../protocol/DatabaseError.ts"
 import { mayAddTo } from "../pure/Reserve.ts"
-import { growthOf, isExemptFromLimits, limitError, type Limits } from "../replica/limits.ts"
+import {
+  beginsSwap,
+  growthOf,
+  isExemptFromLimits,
+  limitError,
+  type Limits
+} from "../replica/limits.ts"
 import type { Batch, Proposal } from "./propose.ts"
 import type { Replica } from "../replica/replica.ts"
 import { type RetryPlan, retryRejected, retryUnknown } from "../replica/retryPolicy.ts"
@@ -138,7 +144,8 @@ const reconsider = Effect.fnUntraced(function* (
   const { operation } = command
   if (documents?.isRetry && (yield* documents.isRetry(command)))
     return knownResult(current(), { ...proposal, grows: false }, limits)
-  if (proposal.grows !== undefined || !needsDryRun(before, operation)) return refusal
+  if (proposal.grows !== undefined || beginsSwap(command) || !needsDryRun(before, operation))
+    return refusal
   const grows = yield* (documents?.run ?? pacer.run)(() => {
     const draft = Draft.dryRun(before)
     // The log will refuse the write too, and its caller needs that reason: after a conflict, a transaction runs again.

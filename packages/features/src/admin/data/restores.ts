@@ -9,7 +9,6 @@ import * as Schema from "effect/Schema"
 import * as Struct from "effect/Struct"
 import type * as Types from "effect/Types"
 import { FieldsSchema, operatorNames } from "@distri/store/command/Command"
-import { pageMax } from "@distri/store/command/Limits"
 import { InvalidCommand } from "@distri/store/command/Refusal"
 import { compile } from "@distri/store/filter/compile"
 import * as Filter from "@distri/store/filter/Filter"
@@ -31,15 +30,16 @@ import { DbRead } from "@distri/functions/DbRead"
 import type { DbError, DbOperation, DbWrite } from "@distri/functions/DbWrite"
 import type { Returned } from "@distri/functions/dbWrites"
 import { Cascades } from "@distri/functions/references/storage"
+import { allIn } from "@distri/functions/stored/records"
 import { noCorrection, scan, sourceOf } from "@distri/functions/stored/scan"
 import type { Applied } from "@distri/functions/transaction/apply"
 import { CurrentTransaction, type Transaction } from "@distri/functions/transaction/Transaction"
-import { changedFields, type Output } from "@distri/functions/transaction/triggerOutputs"
+import * as Outputs from "@distri/functions/transaction/triggerOutputs"
 import { TriggerWrites } from "@distri/functions/transaction/triggers"
 import type { EditByFilter, EditDocuments, EditRefused } from "../services/BulkEditServices.ts"
 import {
-  ListOutputs,
   MeasureRoom,
+  MergeOutputs,
   type Mode,
   OwnsSchedules,
   type Place,
@@ -69,7 +69,7 @@ export const layer = (edit: Edit): Layer.Layer<never, never, Database> =>
   Layer.mergeAll(
     MeasureRoom.toLayer(() => Database.useSync(({ fullness }) => fullness!().room)),
     OwnsSchedules.toLayer(ownsSchedules),
-    ListOutputs.toLayer(() => listOutputs),
+    MergeOutputs.toLayer(mergeOutputs),
     RestoreSchedules.toLayer(restoreSchedules),
     RestoreDocuments.toLayer((request) => restoreDocuments(edit, request))
   )
@@ -99,7 +99,7 @@ const restoreDocuments = Effect.fnUntraced(function* (
   const outcome = yield* Effect.result(Effect.provideService(editing, TriggerWrites, wrap))
   const written = Array.from(seen.notes.values(), ({ after, before, stamps, sums, ...note }) => ({
     ...note,
-    fields: changedFields(before ?? {}, after ?? {}).filter(
+    fields: Outputs.changedFields(before ?? {}, after ?? {}).filter(
       (it) => sums.has(it) || !stamps.has(it)
     ),
     named: [...sums.keys()].filter((field) => sums.get(field) !== 0),
@@ -203,7 +203,7 @@ const differencesIn = (changes: ReadonlyArray<Change>): Array<Place & { field: s
     const updates = Object.entries(Arr.groupBy(all, ({ id }) => `/${id}`)).flatMap(([, steps]) => {
       const [{ before, id }, { after }] = [steps[0], steps.at(-1)!]
       growth += Number(!!after) - Number(!!before)
-      const fields = before && after ? changedFields(before.document, after.document) : []
+      const fields = before && after ? Outputs.changedFields(before.document, after.document) : []
       return fields.map((field) => ({ collection, id, field }))
     })
     return growth === 0 ? updates : [...updates, { collection, field: "_id" }]
@@ -243,12 +243,17 @@ const ownsSchedules = ({ collection, ids }: (typeof OwnsSchedules.payloadSchema)
     Effect.catchTag("CollectionNotFound", () => Effect.succeed(false))
   )
 
-const listOutputs = Effect.flatMap(RawDatabase, ({ documents }) =>
-  documents.read({ collection: outputsCollection }, { limit: pageMax })
-).pipe(
-  Effect.map(({ found }) => found.map(({ document }) => document as Output)),
-  Effect.catchTag("CollectionNotFound", () => Effect.succeed([]))
-)
+const mergeOutputs = Effect.fnUntraced(function* ({
+  isDryRun,
+  outputs
+}: (typeof MergeOutputs.payloadSchema)["Type"]) {
+  const { barrier, documents, host } = yield* RawDatabase
+  yield* barrier
+  const stored = yield* allIn<Outputs.Output>(sourceOf(host!), outputsCollection)
+  const added = outputs.filter((each) => !stored.some((it) => Outputs.covers(it, each)))
+  if (!isDryRun) yield* Outputs.store(documents, added)
+  return [...stored, ...added]
+})
 
 const pausedBecause = "a restore has not ended; repeat it"
 const progress = ["at", "lastAt", "skipped", "history"] as const
@@ -267,7 +272,10 @@ const restoreSchedules = Effect.fnUntraced(function* ({
       Effect.catchTag("CollectionNotFound", () => Effect.undefined)
     )
     if (stored && stored["pausedBecause"] !== pausedBecause) {
-      const changed = changedFields(Struct.omit(stored, progress), Struct.omit(wanted, progress))
+      const changed = Outputs.changedFields(
+        Struct.omit(stored, progress),
+        Struct.omit(wanted, progress)
+      )
       if (!replaces || changed.length === 0 || changed.some((it) => it.startsWith("owner")))
         return []
     }
@@ -350,7 +358,7 @@ const sparing = (spared: ReadonlyArray<Place>, write: Write): Write =>
 const namedBy = (operation: DbOperation, stored: Fields = {}): Array<[string, string, unknown]> => {
   if (operation._tag === "Batch" || operation._tag === "AddDocument") return [["_id", "add", null]]
   if ("replace" in operation)
-    return changedFields(
+    return Outputs.changedFields(
       Struct.omit(stored, ["_id"]),
       Struct.omit(operation.replace!, ["_id"])
     ).map((it) => [it, "set", operation.replace![it]])

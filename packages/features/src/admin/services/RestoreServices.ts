@@ -115,12 +115,12 @@ export class OwnsSchedules extends Service.make("distri/OwnsSchedules", {
   error: ReadError
 }) {}
 
-/** What triggers have ever written. */
-export class ListOutputs extends Service.make("distri/ListOutputs", {
+/** Adds what triggers have written in a backup to what they have in this cloud, and returns both. */
+export class MergeOutputs extends Service.make("distri/MergeOutputs", {
   callers: requireCloudKey,
-  repeat: "read",
+  payload: Schema.Struct({ outputs: Schema.Array(Output), isDryRun: Schema.Boolean }),
   success: Schema.Array(Output),
-  error: ReadError
+  error: Schema.Union([ReadError, WriteError])
 }) {}
 
 /** What documents may still take of each limit of the database. */
@@ -138,6 +138,6 @@ export const restoreServices = [
   RestoreDocuments,
   RestoreSchedules,
   OwnsSchedules,
-  ListOutputs,
+  MergeOutputs,
   MeasureRoom
 ] as const
