@@ -20,11 +20,13 @@ const padded = (bytes: number) => Math.ceil(bytes / blockBytes) * blockBytes
 const [preparedMessages, preparedBlocks] = [128, 5]
 
 /** From this many characters on, a native cipher of its own is faster. */
-const longLengthMin = 400
+const longLengthMin = 600
 
 /** `context` is authenticated, and not a part of the result. */
 export const makeSeal = (key: Uint8Array): ((text: string, context: string) => string) => {
   const aes = crypto.createCipheriv("aes-256-ecb", key, null)
+  // Node.js takes far longer to set up a cipher from the bytes of a key.
+  const keyObject = crypto.createSecretKey(key)
   const table = tableOf(aes.update(Buffer.alloc(blockBytes)))
   const random = crypto.randomBytes(nonceBytes)
   const base = [0, 4, 8].map((at) => random.readInt32BE(at))
@@ -53,7 +55,7 @@ export const makeSeal = (key: Uint8Array): ((text: string, context: string) => s
     if (slot === 0) prepared = keyStream(message, preparedMessages, preparedBlocks)
     if (text.length >= longLengthMin) {
       writeNonce(view, 0, message)
-      return sealNatively(key, buffer.subarray(0, nonceBytes), text, context)
+      return sealNatively(keyObject, buffer.subarray(0, nonceBytes), text, context)
     }
 
     // The input of the hash follows a block for its result: the context, the ciphertext, and their lengths.
@@ -78,7 +80,12 @@ export const makeSeal = (key: Uint8Array): ((text: string, context: string) => s
   }
 }
 
-const sealNatively = (key: Uint8Array, nonce: Buffer, text: string, context: string): string => {
+const sealNatively = (
+  key: crypto.KeyObject,
+  nonce: Buffer,
+  text: string,
+  context: string
+): string => {
   const cipher = crypto.createCipheriv("aes-256-gcm", key, nonce).setAAD(Buffer.from(context))
   const parts = [nonce, cipher.update(text), cipher.final(), cipher.getAuthTag()]
   return Buffer.concat(parts).toString("base64url")
