@@ -155,7 +155,9 @@ const writeObject = (value: object, depth: number, isFilter: boolean): Issue.Iss
   if (isDate(value)) {
     const ms = value.getTime()
     if (Number.isNaN(ms)) return Issue.make("a date that is not a time")
-    TextBuffer.putAscii(out, `{"$date":${ms}}`)
+    TextBuffer.putAscii(out, `{"$date":`)
+    TextBuffer.putNumber(out, ms)
+    TextBuffer.putUnit(out, closeBrace)
     return
   }
   if (value instanceof Uint8Array) {

@@ -12,6 +12,7 @@ const pieceUnits = 4096
 const quote = 0x22
 const zero = 0x30
 const colon = 0x3a
+const billion = 1e9
 
 /** A string of at least this length takes the path of `putPlainLong`, if it fits into `scratch`. */
 const longLengthMin = 64
@@ -68,11 +69,19 @@ export const putName = (buffer: TextBuffer, name: string): void => {
   buffer.length = length
 }
 
-/** Appends a finite number. Most are small integers, whose digits need no string. @category combinators */
+/** Appends a finite number. Most are natural, as times are, and their digits need no string. @category combinators */
 export const putNumber = (buffer: TextBuffer, value: number): void => {
-  if ((value & 0x7fffffff) !== value) return putAscii(buffer, String(value))
+  if (value < 0 || !Number.isSafeInteger(value)) return putAscii(buffer, String(value))
+  if (value < billion) return putDigits(buffer, value, 1)
+  const low = value % billion
+  putDigits(buffer, (value - low) / billion, 1)
+  putDigits(buffer, low, 9)
+}
+
+/** `value` must be below a billion, so that it is divided as an integer. */
+const putDigits = (buffer: TextBuffer, value: number, digitsMin: number): void => {
   let digits = 1
-  for (let power = 10; power <= value; power *= 10) digits += 1
+  for (let power = 10; power <= value || digits < digitsMin; power *= 10) digits += 1
   if (buffer.length + digits > buffer.units.length) grow(buffer, digits)
   const { length, units } = buffer
   for (let at = digits - 1, rest = value | 0; at >= 0; at -= 1, rest = (rest / 10) | 0)

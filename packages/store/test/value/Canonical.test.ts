@@ -71,8 +71,8 @@ describe("canonical JSON", () => {
   it("[ST6] is right for objects that share some field names, and for every number of digits", () => {
     const names = fc.constantFrom("a", "b", "B", "_id", "a$", "a1", "a12", "é")
     const digits = fc
-      .nat(10)
-      .chain((power) => fc.constantFrom(10 ** power - 1, 10 ** power, 2 ** 31 - power))
+      .nat(17)
+      .chain((power) => fc.constantFrom(10 ** power - 1, 10 ** power, 2 ** 53 - power))
     fc.assert(
       fc.property(fc.dictionary(names, digits, { noNullPrototype: true }), (some) => {
         assert.strictEqual(textOf(some), slow(some))
