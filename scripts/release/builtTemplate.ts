@@ -69,11 +69,6 @@ const visit = Effect.fnUntraced(function* (
   )
   yield* Effect.promise(async () => {
     await node.printed(/the gateway listens on/)
-    assert.match(
-      await read(`http://${DISTRI_HTTP}/where`),
-      /-image\/dist\//,
-      "the thread uses the bundle"
-    )
     assert.match(await read(`http://${DISTRI_DASHBOARD}`), /<title>/)
     assert.match(await run("node_modules/.bin/distri ready", terminal), /is ready/)
   })
@@ -85,6 +80,8 @@ const visit = Effect.fnUntraced(function* (
     for (const [name, text] of Object.entries(fields)) await page.getByPlaceholder(name).fill(text)
     for (const name of ["Sign up", "Say hello"]) await page.getByRole("button", { name }).click()
     await page.getByText("Ada: 1").waitFor()
+    const where = await page.evaluate<string>('fetch("/where").then((reply) => reply.text())')
+    assert.match(where, /-image\/dist\//, "the thread uses the bundle")
   })
   assert.deepEqual(problems, [])
   console.log(`the built template works with ${Object.keys(engine)}`)
