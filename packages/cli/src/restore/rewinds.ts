@@ -60,15 +60,18 @@ interface Rewind extends Versions {
 }
 
 export const refuse = Effect.fnUntraced(function* (request: Request) {
+  const explaining = yield* Effect.cached(makeIsExplained(request))
   const suspected: Array<ReadonlyArray<Rewind>> = []
   for (const target of request.part) {
     if (target.count === 0 || request.rewinds.includes(target.source.name)) continue
     const tracing = Effect.forEach(request.firing, (it) =>
-      findTraces(request, it, target.source.name)
+      findTraces(request, it, target.source.name, explaining)
     )
     suspected.push(yield* findRewinds(request, target, (yield* tracing).flat()))
   }
-  const found = yield* withoutExplained(request, suspected.flat())
+  if (suspected.flat().length === 0) return
+  const isExplained = yield* explaining
+  const found = suspected.flat().filter((it) => !isExplained(it.collection, it.field, it))
   if (found.length === 0) return
   const { cause, collection, field, id } = found[0]!
   const what = `${field === "_id" ? "" : `${field} of `}"${id}" of ${collection}`
@@ -121,7 +124,12 @@ const findCauses = Effect.fnUntraced(function* (
 const idsIn = ({ is, was }: Versions, path: string) =>
   [was, is].flatMap((it) => (it ? idsAt(it, path) : []))
 
-const findTraces = Effect.fnUntraced(function* (request: Request, plan: Plan.Plan, target: string) {
+const findTraces = Effect.fnUntraced(function* (
+  request: Request,
+  plan: Plan.Plan,
+  target: string,
+  explaining: ReturnType<typeof makeIsExplained>
+) {
   const source = plan.source.name
   const all = request.outputs?.filter((it) => it.source === source) ?? [
     { source, collection: target }
@@ -148,8 +156,11 @@ const findTraces = Effect.fnUntraced(function* (request: Request, plan: Plan.Pla
       const paths = references.flatMap(({ from, key, path, to }) =>
         from === name && to === target && key === "_id" ? path : []
       )
+      const isExplained = yield* explaining
       const isWritten = (versions: Versions) =>
-        siblings.some((it) => fieldsOf(it, versions).length > 0)
+        siblings
+          .flatMap((it) => fieldsOf(it, versions))
+          .some((field) => field === "_id" || !isExplained(name, field, versions))
       yield* follow(yield* compareWhole(request, name), paths, isWritten)
     }
   }
@@ -182,16 +193,13 @@ const findRewinds = Effect.fnUntraced(function* (
   return found
 })
 
-/** What the replays show has been judged already, by `triggered.ts`. */
-const withoutExplained = Effect.fnUntraced(function* (
-  { firing }: Request,
-  rewinds: ReadonlyArray<Rewind>
-) {
+/** Whether the replayed changes since the backup lead to a field's value. `triggered.ts` has judged those writes. */
+const makeIsExplained = Effect.fnUntraced(function* ({ firing }: Request) {
   /** By `COLLECTION/FIELD`, whatever the document: the stamps, and `_id` if documents are added or deleted. */
   const seen = new Set<string>()
   /** By `COLLECTION/FIELD/ID`, for each field that is written: the sum of its steps, if it has any. */
   const sums = new Map<string, number | undefined>()
-  for (const plan of rewinds.length > 0 ? firing : [])
+  for (const plan of firing)
     yield* Stream.runForEach(Stream.grouped(changesIn(plan), batchMax), (batch) =>
       Effect.map(replay(plan.source.name, batch), ({ rows, written }) => {
         for (const it of rows) if (it.adds || it.deletes) seen.add(`${it.collection}/_id`)
@@ -206,14 +214,14 @@ const withoutExplained = Effect.fnUntraced(function* (
         }
       })
     )
-  return rewinds.filter(({ collection, field, id, is, was }) => {
-    const key = `${collection}/${field}/${id}`
-    if (seen.has(`${collection}/${field}`)) return false
+  return (collection: string, field: string, { is, was }: Versions) => {
+    const key = `${collection}/${field}/${(was ?? is)!._id}`
+    if (seen.has(`${collection}/${field}`)) return true
     // The value that a missing document had last is lost.
-    if (!is || !sums.has(key)) return true
+    if (!is || !sums.has(key)) return false
     const sum = sums.get(key)
-    return sum !== undefined && !isClose(Number(is[field] ?? 0), Number(was?.[field] ?? 0) + sum)
-  })
+    return sum === undefined || isClose(Number(is[field] ?? 0), Number(was?.[field] ?? 0) + sum)
+  }
 })
 
 /** A counter that is behind the backup's would give out the numbers of the restored documents again (BK43). */
@@ -241,12 +249,15 @@ export const refuseLagging = Effect.fnUntraced(function* (
         behind ??= was._id
     })
     if (behind === undefined) continue
-    const adds = Stream.grouped(
-      Stream.map(returning, (after) => ({ id: after._id, after })),
-      batchMax
+    // A trigger may ignore deletes, or fail at an add whose parent is not back yet.
+    const changes = Stream.flatMap(Stream.grouped(returning, batchMax), (batch) =>
+      Stream.make(
+        batch.map((before) => ({ id: before._id, before })),
+        batch.map((after) => ({ id: after._id, after }))
+      )
     )
     const writes = Stream.flattenIterable(
-      Stream.mapEffect(adds, (batch) => Effect.map(replay(from, batch), (it) => it.written))
+      Stream.mapEffect(changes, (batch) => Effect.map(replay(from, batch), (it) => it.written))
     )
     const kept = yield* Stream.runHead(
       Stream.filter(writes, (it) => it.collection === collection && it.named.includes(field))
