@@ -24,8 +24,8 @@ const { completion, delivery, escalation, inbound, ...rest } = await importHelpd
 flushCompileCache()
 Probe.install()
 
-/** The example's own accounts need a server for their mail. */
-const auth = BetterAuth.make(api.Me, { emailAndPassword: { enabled: true } })
+/** The example's own accounts need a server for their mail. The users here are stored as verified. */
+const auth = BetterAuth.make(api.Me, { emailAndPassword: { enabled: true }, mail: () => {} })
 
 const find = (collection: any, filter: any) => db<any>(collection).find({ filter })
 
