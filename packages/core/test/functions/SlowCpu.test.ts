@@ -2,6 +2,7 @@
 import { assert } from "@effect/vitest"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
 import { compute } from "../../../harness/simulated.ts"
 import { bodyOf, type Cloud, items, many, test } from "./mutations.ts"
 
@@ -39,6 +40,13 @@ for (const size of [1, 3])
     },
     { size }
   )
+
+test("[FN68] slow mutations still share log entries", function* (cloud) {
+  const add = bodyOf(Effect.andThen(compute(5), () => items.add({ count: 0 })))
+  const ids = yield* many(48, cloud.run(add))
+  const found = yield* Effect.forEach(ids, (id) => cloud.stored.get(id as string))
+  assert.isAtMost(new Set(found.map((each) => Option.getOrThrow(each).rev)).size, 6)
+})
 
 /** The longest time for which a mutation that repeats `step` keeps a timer from firing. */
 const stallOf = Effect.fnUntraced(function* (

@@ -30,6 +30,8 @@ import { wrapResumptions } from "../base/effectInternals.ts"
 
 /** What the reads and the longer stretches of all tasks may take of one turn of the event loop. */
 const sliceMs = 20
+/** The runs in slots of one turn share a log entry. On a slow CPU they get longer turns, so that they still do. */
+const [slotsMin, slotsMaxMs] = [12, 60]
 /** A task that has taken this much is long. */
 const longMs = 10
 export const bulkMs = 2
@@ -273,7 +275,8 @@ export class Timeshare {
     const mayGo = ({ go, task }: Waiter) => go === undefined || !this.mustRest(task, nowMs)
     this.#usedMs = 0
     const bulkMaxMs = bulkMsAfter(nowMs - this.#scheduledAtMs)
-    for (let bulkUsedMs = 0; this.#usedMs < sliceMs && bulkUsedMs < bulkMaxMs;) {
+    let [maxMs, slots] = [sliceMs, 0]
+    for (let bulkUsedMs = 0; this.#usedMs < maxMs && bulkUsedMs < bulkMaxMs;) {
       const waiter = this.#queue.take(mayGo)
       if (waiter === undefined) break
       this.#waiters -= 1
@@ -285,7 +288,9 @@ export class Timeshare {
       const ms = Math.max(nowMs - startMs, this.#usedMs - usedMs, itemMinMs)
       this.#queue.charge(ms)
       this.#usedMs = usedMs + ms
-      if (this.#wasBulk(waiter.task, startMs, ms)) bulkUsedMs += ms
+      const hadSlot = waiter.task.slotSinceMs >= startMs
+      maxMs = hadSlot && ++slots < slotsMin ? slotsMaxMs : sliceMs
+      if (this.#wasBulk(waiter.task, hadSlot, ms, nowMs)) bulkUsedMs += ms
     }
     // So that a small read need not wait behind the large ones that have used up this slice.
     this.#usedMs = 0
@@ -294,10 +299,10 @@ export class Timeshare {
     else if (this.#waiters > 0) this.#scheduleAfterRest()
   }
 
-  /** A run in a slot counts by its work. Otherwise a slow CPU would end the turn, and its log entry, after each one. */
-  #wasBulk(task: Task, startMs: number, ms: number): boolean {
-    if (task.slotSinceMs < startMs) return ms >= bulkMs || this.isBulk(task, startMs + ms)
-    return workMsOf(task, ms) >= bulkMs || this.#credits.isHeavy(task.party, startMs + ms)
+  /** A run in a slot counts by its work, or on a slow CPU each one would end the turn. */
+  #wasBulk(task: Task, hadSlot: boolean, ms: number, nowMs: number): boolean {
+    if (!hadSlot) return ms >= bulkMs || this.isBulk(task, nowMs)
+    return workMsOf(task, ms) >= bulkMs || this.#credits.isHeavy(task.party, nowMs)
   }
 
   #scheduleAfterRest(): void {
