@@ -10,6 +10,7 @@ import * as Option from "effect/Option"
 import { onTestFinished, vi } from "vitest"
 import { rawOf } from "../../database/src/node/RawDatabase.ts"
 import { keyOfRead } from "../../functions/src/mutations/hotKeys.ts"
+import { Task } from "../../rpc/src/admission/task.ts"
 import * as ChannelKey from "../../rpc/src/request/ChannelKey.ts"
 import { bodyOf, Denied, items, many } from "../../core/test/functions/mutations.ts"
 import { withSharedServer } from "../../harness/postgres/sharedServer.ts"
@@ -395,6 +396,43 @@ test(
     yield* Effect.andThen(Fiber.join(first), mayLoad.open)
     assert.deepEqual(yield* Fiber.join(loading), [2, 7])
     assert.deepEqual(shop.counts, { loads: 1, committed: 2, lost: 0 })
+  })
+)
+
+/** The clock of the node's time sharing stands still, except for `pass`. */
+const stopClock = (shop: Shop) => {
+  const { timeshare } = rawOf(shop.database).host!
+  let nowMs = timeshare.nowMs() + 10_000
+  const now = vi.spyOn(timeshare, "nowMs").mockImplementation(() => nowMs)
+  onTestFinished(() => now.mockRestore())
+  return { timeshare, pass: (ms: number) => Effect.sync(() => void (nowMs += ms)) }
+}
+
+test(
+  "[PG114] the time for which a mutation keeps others waiting counts towards its party's share",
+  inShop(function* (shop) {
+    yield* beginStreak(shop, [milk, { _id: "oat", count: 0 }])
+    const { pass, timeshare } = stopClock(shop)
+    shop.faults.beforeLoad = outsideRun(Effect.andThen(Effect.yieldNow, pass(200)))
+    const isHeavyAfter = Effect.fnUntraced(function* (id: string) {
+      timeshare.ask("user bob")
+      yield* shop.mutate(bodyOf(Effect.asVoid(items.get(id))))
+      return timeshare.isBulk(new Task("callers without a key", "Run"))
+    })
+    assert.isFalse(yield* isHeavyAfter("milk"))
+    yield* compete(shop)
+    assert.isTrue(yield* isHeavyAfter("oat"))
+  })
+)
+
+test(
+  "[FN68] a handler that computes for long after a load still gets slots",
+  inShop(function* (shop) {
+    yield* beginStreak(shop, [milk])
+    const { pass } = stopClock(shop)
+    yield* shop.mutate(bodyOf(Effect.andThen(items.get("milk"), pass(100))))
+    yield* shop.mutate(next)
+    assert.equal(shop.counts.committed, 2)
   })
 )
 
