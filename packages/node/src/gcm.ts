@@ -2,8 +2,8 @@
  * Encrypts with AES-256-GCM (NIST SP 800-38D) into `nonce, ciphertext, tag`, in Base64url.
  *
  * Node.js needs a new native cipher for each message, which costs a tenth of a whole mutation. So one AES cipher
- * encrypts the counter blocks of many short messages at once, and this file computes the tag. Long messages and
- * decryption, which is rare, use Node's GCM.
+ * encrypts the counter blocks of many messages at once, and this file computes the tag. Decryption is rare, and uses
+ * Node's GCM.
  *
  * **Gotchas**
  *
@@ -19,14 +19,9 @@ const padded = (bytes: number) => Math.ceil(bytes / blockBytes) * blockBytes
 /** One call of AES prepares so many messages, of up to `preparedBlocks - 1` blocks. */
 const [preparedMessages, preparedBlocks] = [128, 5]
 
-/** From this many characters on, a native cipher of its own is faster. */
-const longLengthMin = 600
-
 /** `context` is authenticated, and not a part of the result. */
 export const makeSeal = (key: Uint8Array): ((text: string, context: string) => string) => {
   const aes = crypto.createCipheriv("aes-256-ecb", key, null)
-  // Node.js takes far longer to set up a cipher from the bytes of a key.
-  const keyObject = crypto.createSecretKey(key)
   const table = tableOf(aes.update(Buffer.alloc(blockBytes)))
   const random = crypto.randomBytes(nonceBytes)
   const base = [0, 4, 8].map((at) => random.readInt32BE(at))
@@ -36,14 +31,16 @@ export const makeSeal = (key: Uint8Array): ((text: string, context: string) => s
     to.setInt32(at + 4, base[1]! ^ Math.floor(message / 2 ** 32))
     to.setInt32(at + 8, base[2]! ^ message)
   }
+  let [counters, countersView] = allocate(0)
   /** The first block of each message masks its tag. */
   const keyStream = (first: number, messages: number, blocks: number) => {
-    const [counters, to] = allocate(messages * blocks * blockBytes)
+    const bytes = messages * blocks * blockBytes
+    if (counters.length < bytes) [counters, countersView] = allocate(bytes)
     for (let block = 0; block < messages * blocks; block += 1) {
-      writeNonce(to, block * blockBytes, first + Math.floor(block / blocks))
-      to.setInt32(block * blockBytes + nonceBytes, (block % blocks) + 1)
+      writeNonce(countersView, block * blockBytes, first + Math.floor(block / blocks))
+      countersView.setInt32(block * blockBytes + nonceBytes, (block % blocks) + 1)
     }
-    return aes.update(counters)
+    return aes.update(counters.subarray(0, bytes))
   }
   let count = 0
   let prepared: Buffer
@@ -53,10 +50,6 @@ export const makeSeal = (key: Uint8Array): ((text: string, context: string) => s
     const message = count++
     const slot = message % preparedMessages
     if (slot === 0) prepared = keyStream(message, preparedMessages, preparedBlocks)
-    if (text.length >= longLengthMin) {
-      writeNonce(view, 0, message)
-      return sealNatively(keyObject, buffer.subarray(0, nonceBytes), text, context)
-    }
 
     // The input of the hash follows a block for its result: the context, the ciphertext, and their lengths.
     const bytesMax = 3 * (context.length + text.length) + 4 * blockBytes
@@ -78,17 +71,6 @@ export const makeSeal = (key: Uint8Array): ((text: string, context: string) => s
     writeNonce(view, start - nonceBytes, message)
     return buffer.toString("base64url", start - nonceBytes, end + blockBytes)
   }
-}
-
-const sealNatively = (
-  key: crypto.KeyObject,
-  nonce: Buffer,
-  text: string,
-  context: string
-): string => {
-  const cipher = crypto.createCipheriv("aes-256-gcm", key, nonce).setAAD(Buffer.from(context))
-  const parts = [nonce, cipher.update(text), cipher.final(), cipher.getAuthTag()]
-  return Buffer.concat(parts).toString("base64url")
 }
 
 /** Undefined unless `sealed` was made with this key and `context`. */
@@ -115,7 +97,8 @@ const allocate = (bytes: number) => {
 const writePadded = (buffer: Buffer, text: string, start: number): number => {
   let bytes = 0
   // A native call costs more than copying a short text.
-  for (; bytes < text.length && text.charCodeAt(bytes) < 128; bytes += 1)
+  const shortLength = text.length < 64 ? text.length : 0
+  for (; bytes < shortLength && text.charCodeAt(bytes) < 128; bytes += 1)
     buffer[start + bytes] = text.charCodeAt(bytes)
   if (bytes < text.length) bytes = buffer.write(text, start)
   for (let at = bytes; at < padded(bytes); at += 1) buffer[start + at] = 0
