@@ -515,7 +515,7 @@ const loaders = [
     "also if a node without the gate gets its deletes",
     Effect.fnUntraced(function* ({ client: { documents } }: Cloud) {
       const other = yield* unguarded
-      const execute: Documents["execute"] = (operation, options) =>
+      const execute: typeof documents.execute = (operation, options) =>
         (JSON.stringify(operation).includes("Delete") ? other : documents).execute(
           operation,
           options
