@@ -99,12 +99,6 @@ const readModule = (file: string, areComputedListed: boolean): Module => {
       const found = Result.getOrUndefined(Result.try(() => createRequire(file).resolve(specifier!)))
       if (found && found !== specifier) imports.push({ specifier: specifier!, file: found })
     }
-  const decoder = /\bupgrade\(\s*[\w.]+,\s*Schema\w*\./.exec(text)
-  if (decoder)
-    refuse(
-      decoder.index,
-      "passes a function of Effect as an upgrade, whose text is stored; wrap it: (document) => decode(document)"
-    )
   const isTyped = kind === "application" && module.hasModuleSyntax && /\.m?ts$/.test(file)
   const hasDefault = module.staticExports.some(({ entries }) =>
     entries.some(({ exportName }) => exportName.kind === "Default" || exportName.name === "default")

@@ -78,11 +78,6 @@ it.for([
   ],
   ["main.ts", 'import "./gone.ts"', /main.ts:1 imports ".\/gone.ts", which does not exist/],
   ["main.ts", "export enum Color { Red }", /Node.js cannot run .*main.ts: .*enum/],
-  [
-    "main.ts",
-    "Collection.upgrade(Old, Schema.decodeSync(New))",
-    /main.ts:1 passes a function of Effect as an upgrade/
-  ],
   ["dist/mine.js", "", /dist has other files than a build/]
 ] as const)(
   "[BD3] refuses %s with %j, and deletes nothing",
