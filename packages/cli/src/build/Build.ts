@@ -8,7 +8,7 @@ import { textFlag } from "../terminal/Flags.ts"
 import { describe, report } from "../terminal/Output.ts"
 import { failCommand, UserError } from "../terminal/Program.ts"
 
-const filesArgument = Argument.File("FILE", { mustExist: true }).pipe(
+const filesArgument = Argument.String("FILE").pipe(
   Argument.variadic(),
   Argument.withDescription(
     "The main module, and then any that the program imports by a computed path. Default: main.ts"
@@ -20,8 +20,8 @@ export const build = Command.make(
   { files: filesArgument, out: textFlag("out", "FOLDER", "Replaces this folder. Default: dist") },
   Effect.fnUntraced(function* ({ files, out = "dist" }) {
     const roots = files.length > 0 ? files : ["main.ts"]
-    if (!existsSync(roots[0]!))
-      return yield* failCommand("there is no main.ts; name the main module: distri build FILE")
+    for (const file of roots.filter((each) => !existsSync(each)))
+      return yield* failCommand(`there is no ${file}; name the main module: distri build FILE`)
     const { makeBuild } = yield* Effect.tryPromise({
       try: () => import("./bundle.ts"),
       catch: (cause) =>

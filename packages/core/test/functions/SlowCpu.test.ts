@@ -2,6 +2,7 @@
 import { assert } from "@effect/vitest"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
 import * as Option from "effect/Option"
 import { compute } from "../../../harness/simulated.ts"
 import { bodyOf, type Cloud, items, many, test } from "./mutations.ts"
@@ -78,3 +79,29 @@ for (const [name, step, count, stallMaxMs] of [
     yield* cloud.stored.addAll(Array.from({ length: 500 }, () => ({ count: 0, text })))
     assert.isBelow(yield* stallOf(cloud, step, count), stallMaxMs)
   })
+
+test("[FN68] a mutation with writes by id to a large document lets timers run", function* (cloud) {
+  yield* cloud.stored.add({ _id: "large", count: 0, text: "x".repeat(300_000) } as never)
+  const step = Effect.andThen(compute(5), items.update("large", { inc: { count: 1 } }))
+  assert.isBelow(yield* stallOf(cloud, step, 60), 60)
+})
+
+test("a fiber that is interrupted at any step of a write counts as joined", function* (cloud) {
+  yield* cloud.run(addTea)
+  // One of these puts Effect's automatic yield at the start of a write.
+  for (let steps = 2020; steps < 2050; steps += 1) {
+    const result = yield* cloud.run(function* () {
+      let writes = 0
+      const writing = Effect.gen(function* () {
+        for (let at = 0; at < steps; at += 1) yield* Effect.sync(() => at)
+        for (; writes < 3000; writes += 1) yield* items.update("tea", { inc: { count: 1 } })
+      })
+      const fiber = yield* Effect.forkChild(Effect.andThen(Effect.yieldNow, writing), {
+        startImmediately: true
+      })
+      yield* Effect.repeat(Effect.yieldNow, { until: () => writes > 0 })
+      yield* Fiber.interrupt(fiber)
+    })
+    assert.isNull(result, `after ${steps} steps`)
+  }
+})

@@ -191,10 +191,11 @@ export class Run {
   /** Makes the run fail if its handler returns before `writing` has ended. */
   trackWrite<A, E>(writing: Effect.Effect<A, E>): Effect.Effect<A, E> {
     if (Fiber.getCurrent() === this.meter.fiber) return writing
-    this.#unfinishedWrites += 1
-    return Effect.ensuring(
-      writing,
-      Effect.sync(() => (this.#unfinishedWrites -= 1))
+    const add = (count: number) => Effect.sync(() => (this.#unfinishedWrites += count))
+    return Effect.acquireUseRelease(
+      add(1),
+      () => writing,
+      () => add(-1)
     )
   }
 

@@ -135,6 +135,7 @@ export class Transaction {
   /** The collections that `open` has found usable. */
   readonly #opened: Array<Any> = []
   #searchCount = 0
+  #shortWorkLeft = Work.stepCost
   #aborted: Exit.Exit<never> | undefined
   #hasEnded = false
   /** Whether the last write, and so its cascade, is a correction. */
@@ -437,11 +438,23 @@ export class Transaction {
     return this.meter.track(Effect.catchEager(running, (error) => this.abandon(error)))
   }
 
-  /** Runs synchronously, unless an external engine stores the collection. */
+  /** Runs without a pause, unless an engine stores the collection. Only each step's worth of such work asks for time. */
   runShortWork<A>(collection: string, begin: () => Work.Work<A>): Effect.Effect<A> {
-    return !this.host.isExternal || getCollection(this.draft, collection)?.base === undefined
-      ? Effect.succeed(Work.finish(begin()))
-      : this.runWork(begin)
+    if (this.host.isExternal && getCollection(this.draft, collection)?.base !== undefined)
+      return this.runWork(begin)
+    if (this.#shortWorkLeft > 0) return Effect.succeed(this.#finish(begin))
+    this.#shortWorkLeft = Work.stepCost
+    const charging = this.runWork(() => Work.spend(Work.stepCost))
+    return Effect.mapEager(charging, () => this.#finish(begin))
+  }
+
+  #finish<A>(begin: () => Work.Work<A>): A {
+    const counted = () => {
+      const work = begin()
+      this.#shortWorkLeft = Work.budgetLeft() - callCost
+      return work
+    }
+    return Work.finish(Work.step(counted, this.#shortWorkLeft))
   }
 
   /** Fails the transaction with a defect, even if the handler catches that defect. */
@@ -469,6 +482,9 @@ export class Transaction {
     return this.uncorrectable ?? (hasFailedItself ? undefined : this.corrected?.excess)
   }
 }
+
+/** What a call by id costs beside its `Work`. */
+const callCost = 512
 
 const notYetCounted: ReadResult = { _tag: "ReadResult", matches: [], hash: 0 }
 
