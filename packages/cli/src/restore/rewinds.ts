@@ -231,6 +231,7 @@ export const refuseLagging = Effect.fnUntraced(function* (
 ) {
   const unnamed = request.unnamed.filter((name) => name.startsWith(`${source.name}.`))
   if (missing.size === 0 || unnamed.length === 0) return
+  const explaining = yield* Effect.cached(makeIsExplained(request))
   const returning = Stream.filter(source.documents, ({ _id }) => missing.has(_id))
   for (const { collection, field, link, source: from } of request.outputs ?? []) {
     const counters = request.backup.find(({ name }) => name === collection)
@@ -243,11 +244,14 @@ export const refuseLagging = Effect.fnUntraced(function* (
       (it) =>
         request.stays(collection, it._id) && (!link || idsAt(it, link[1]).some((id) => ids.has(id)))
     )
-    let behind: string | undefined
+    const lower: Array<Versions> = []
     yield* Plan.forEachWithCurrent(request, collection, concerned, (was, is) => {
       if (typeof was[field] === "number" && Number(is?.[field] ?? 0) < was[field])
-        behind ??= was._id
+        lower.push({ was, is })
     })
+    if (lower.length === 0) continue
+    const isExplained = yield* explaining
+    const behind = lower.find((it) => !isExplained(collection, field, it))?.was!._id
     if (behind === undefined) continue
     // A trigger may ignore deletes, or fail at an add whose parent is not back yet.
     const changes = Stream.flatMap(Stream.grouped(returning, batchMax), (batch) =>
