@@ -135,7 +135,7 @@ const command = Effect.fnUntraced(function* (
   let preview = yield* run.cloud.command(`${line} --dry-run`)
   // Only the triggers of signups may need a choice, and the model expects them to be skipped.
   // Dry runs reach every write of this program, so a rewind that is only possible is none.
-  for (let asked; (asked = /--skip-trigger signups\S+|--rewind \S+/.exec(preview.stderr));) {
+  for (let asked; (asked = /--skip-trigger signups\S+|--rewind [\w,]+/.exec(preview.stderr));) {
     if (line.includes(asked[0])) return yield* Effect.fail(`asked twice\n${preview.stderr}`)
     line += ` ${asked[0]}`
     preview = yield* run.cloud.command(`${line} --dry-run`)
