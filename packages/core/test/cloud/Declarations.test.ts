@@ -6,7 +6,7 @@ import { startClient } from "../../../harness/cloud.ts"
 import { Backup, Collection, Database, db, TakeBackup } from "../../src/index.ts"
 import { rawOf } from "@distri/database/node/RawDatabase"
 import { doc } from "../database/releases.ts"
-import { type Cloud, onDisk, test } from "../functions/mutations.ts"
+import { bodyOf, type Cloud, onDisk, test } from "../functions/mutations.ts"
 
 const collection = "notes"
 const document = doc({ code: Schema.String, until: Schema.optionalKey(Schema.Date) })
@@ -248,6 +248,20 @@ for (const end of ["stop", "crash"] as const)
     },
     { collections: [notes()] }
   )
+
+test(
+  "[DB21] a running release that another node has taken for stopped gets its expiry back",
+  function* (cloud) {
+    const { alter, stored } = toolsFor(cloud)
+    const Records = Collection.make("distri--declarations-v1", { document: doc({}) })
+    yield* Effect.andThen(Effect.sleep("10 seconds"), alter({}))
+    assert.isUndefined((yield* stored).expires)
+    yield* cloud.run(bodyOf(db(Records).delete(collection)))
+    yield* Effect.sleep("1 second")
+    assert.equal((yield* stored).expires, "until")
+  },
+  { collections: [notes({ expires: "until" })] }
+)
 
 test(
   "[DB21] a leader that has just started suspends the expiry of a later release that is away",

@@ -127,7 +127,7 @@ export const create = Effect.fnUntraced(function* ({ documents, ...host }: Host,
   yield* host.latest
 }, throughOutages)
 
-export const record = (host: Host, definition: Any, isAdmitted: boolean) =>
+const record = (host: Host, definition: Any, isAdmitted: boolean) =>
   Records.update(host, definition, (releases) => {
     const actual = storedIn(host.current(), definition)
     const wanted = actual && wantedBy(definition, actual)
@@ -196,7 +196,15 @@ export const admit = Effect.fnUntraced(function* (node: Node, definitions: Reado
   yield* forAll((each) => apply(node, each, { addsExpiry: true }))
   yield* forAll((each) => record(host, each, true))
   yield* Effect.orDie(throughOutages(host.latest))
+  // Another node may just have retired an earlier, aborted start of this release.
+  yield* forAll((each) => apply(node, each, { addsExpiry: true }))
 })
+
+/** The others have taken this node for stopped. Adds its expiry before and after the record, as `resume` does. */
+export const readmit = (node: Node, definition: Any) => {
+  const add = Effect.andThen(node.host.latest, apply(node, definition, { addsExpiry: true }))
+  return Effect.all([add, record(node.host, definition, true), add])
+}
 
 const refuse =
   (host: Host, definition: Any) =>
@@ -250,6 +258,9 @@ export const retire = Effect.fnUntraced(function* (
 ) {
   const { host } = node
   const before = storedIn(host.current(), definition)
+  // If one of them has just returned, and this node stops halfway, the mark makes it add its expiry again.
+  for (const { expires, id } of Records.releasesIn(host.current(), definition))
+    if (expires && retired.includes(id)) yield* setPaused(host, definition, id, true)
   yield* apply(node, definition, { retired })
   yield* Records.update(host, definition, (all) => all.filter(({ id }) => !retired.includes(id)))
   const after = storedIn(yield* host.latest, definition)

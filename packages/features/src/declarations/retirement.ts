@@ -2,7 +2,9 @@
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import type { State } from "@distri/store/state/State"
+import * as Tree from "@distri/store/tree/Tree"
 import type { Any } from "@distri/database/collection/schema/Definition"
+import { declarationsCollection } from "@distri/database/node/replica/systemCollections"
 import { isLogFault } from "@distri/log/leaderTask"
 import { ReplicatedLog } from "@distri/log/protocol/ReplicatedLog"
 import { ListDeclarations } from "./DeclarationServices.ts"
@@ -36,6 +38,14 @@ export const make = Effect.fnUntraced(function* (
     (call) => call(ListDeclarations, undefined),
     [unrecordedId]
   )
+  const wasRetired = Latch.makeUnsafe()
+  let records: unknown
+  host.onState((state) => {
+    const before = records
+    records = Tree.get(state.collections, declarationsCollection)
+    if (records !== before && definitions.some((each) => !isAdmitted(host, each, state)))
+      wasRetired.openUnsafe()
+  })
   const isInTransition = (definition: Any) =>
     !isAdmitted(host, definition) ||
     releasesIn(host.current(), definition).some(
@@ -57,8 +67,7 @@ export const make = Effect.fnUntraced(function* (
     absentSinceMs = new Map()
     let isDecided = true
     for (const definition of definitions.filter(isInTransition)) {
-      // The others have taken this node for stopped.
-      if (!isAdmitted(host, definition, state)) yield* Release.record(host, definition, true)
+      if (!isAdmitted(host, definition, state)) yield* Release.readmit(node, definition)
       const releases = releasesIn(state, definition)
       const ids = releases.map(({ id }) => id)
       const isLater = (id: string) => ids.indexOf(id) > ids.indexOf(identify(host, definition).id)
@@ -91,7 +100,7 @@ export const make = Effect.fnUntraced(function* (
     return isComplete && absentSinceMs.size === 0
   })
 
-  return { hasDecided, watch: Survey.keepDeciding(decide, hasDecided, [500]) }
+  return { hasDecided, watch: Survey.keepDeciding(decide, hasDecided, [500], wasRetired) }
 })
 
 /** If only the record changes, a node that the survey has missed just records its release again. */
