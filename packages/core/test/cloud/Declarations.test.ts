@@ -264,6 +264,20 @@ test(
 )
 
 test(
+  "[DB21] a resumed expiry returns if a node has removed it late, and has then stopped",
+  function* (cloud) {
+    const { alter, stored } = toolsFor(cloud)
+    const canary = cloud.start(7402, { collections: [notes({ expires: "until" })], voter: false })
+    yield* Effect.delay((yield* canary).stop, "10 seconds")
+    yield* Effect.delay(canary, "2 seconds")
+    const other = yield* cloud.start(7403, { collections: [notes()], voter: false })
+    yield* Effect.delay(Effect.andThen(alter({}), other.stop), "10 seconds")
+    assert.equal((yield* Effect.delay(stored, "5 seconds")).expires, "until")
+  },
+  { collections: [notes()] }
+)
+
+test(
   "[DB21] a leader that has just started suspends the expiry of a later release that is away",
   function* (cloud) {
     const { add, count, start } = toolsFor(cloud)

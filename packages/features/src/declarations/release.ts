@@ -221,9 +221,9 @@ const refuse =
         })
   }
 
-const setPaused = (host: Host, definition: Any, id: string, isPaused: boolean) =>
+const setPaused = (host: Host, definition: Any, id: string) =>
   Records.update(host, definition, (all) =>
-    all.map((each) => (each.id === id ? { ...each, isPaused } : each))
+    all.map((each) => (each.id === id ? { ...each, isPaused: true } : each))
   )
 
 /** Removes the expiry of a release that may return, unless another release declares it too. */
@@ -237,17 +237,32 @@ export const pause = Effect.fnUntraced(function* (
     (each) => each.id !== id && !each.isPaused && each.expires === expires
   )
   if (!expires || isShared || storedIn(host.current(), definition)?.expires !== expires) return
-  yield* setPaused(host, definition, id, true)
+  yield* setPaused(host, definition, id)
   yield* host.latest
   yield* apply(node, definition, {})
   // Another node may have resumed it just before the removal.
-  yield* setPaused(host, definition, id, true)
+  yield* setPaused(host, definition, id)
 })
 
-/** Adds the expiry before the record changes, in case of a crash, and after, in case another node has removed it. */
-export const resume = (node: Node, definition: Any, { expires, id }: Records.Release) => {
+/**
+ * Adds the expiry before the record changes, in case of a crash, and after, in case another node has removed it.
+ * That node may remove it later still, and then stop. So `isPaused: false` has each decision repeat this, until the
+ * release `isAlone`.
+ */
+export const resume = (
+  node: Node,
+  definition: Any,
+  { expires, id }: Records.Release,
+  isAlone: boolean
+) => {
   const add = Effect.andThen(node.host.latest, apply(node, definition, { resumes: expires! }))
-  return Effect.all([add, setPaused(node.host, definition, id, false), add])
+  const mark = Records.update(node.host, definition, (all) =>
+    all.map((each) => {
+      if (each.id !== id) return each
+      return isAlone ? Struct.omit(each, ["isPaused"]) : { ...each, isPaused: false }
+    })
+  )
+  return Effect.all([add, mark, add])
 }
 
 /** The record changes last, so that it still names what a crash has left over. */
@@ -260,7 +275,7 @@ export const retire = Effect.fnUntraced(function* (
   const before = storedIn(host.current(), definition)
   // If one of them has just returned, and this node stops halfway, the mark makes it add its expiry again.
   for (const { expires, id } of Records.releasesIn(host.current(), definition))
-    if (expires && retired.includes(id)) yield* setPaused(host, definition, id, true)
+    if (expires && retired.includes(id)) yield* setPaused(host, definition, id)
   yield* apply(node, definition, { retired })
   yield* Records.update(host, definition, (all) => all.filter(({ id }) => !retired.includes(id)))
   const after = storedIn(yield* host.latest, definition)

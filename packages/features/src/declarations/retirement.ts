@@ -49,7 +49,7 @@ export const make = Effect.fnUntraced(function* (
   const isInTransition = (definition: Any) =>
     !isAdmitted(host, definition) ||
     releasesIn(host.current(), definition).some(
-      ({ id, isPaused }) => isPaused || !ownIds.includes(id)
+      ({ id, isPaused }) => isPaused !== undefined || !ownIds.includes(id)
     )
   /** By release: since when no node has declared it. */
   let absentSinceMs = new Map<string, number>()
@@ -85,8 +85,10 @@ export const make = Effect.fnUntraced(function* (
       // A node that does not answer may have stopped, and what its expiry deletes is lost. A follower that has just
       // started leaves that to the others, but a leader that has just started may be the only one to notice.
       const follow = (release: Recorded) => {
-        if (running.has(release.id))
-          return release.isPaused ? Release.resume(node, definition, release) : Effect.void
+        if (running.has(release.id)) {
+          if (release.isPaused === undefined) return Effect.void
+          return Release.resume(node, definition, release, isComplete && remaining.length === 1)
+        }
         const pauses = !isUnsure || (isLeader && isLater(release.id))
         return pauses ? Release.pause(node, definition, release) : Effect.void
       }
