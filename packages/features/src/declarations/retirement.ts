@@ -38,14 +38,6 @@ export const make = Effect.fnUntraced(function* (
     (call) => call(ListDeclarations, undefined),
     [unrecordedId]
   )
-  const wasRetired = Latch.makeUnsafe()
-  let records: unknown
-  host.onState((state) => {
-    const before = records
-    records = Tree.get(state.collections, declarationsCollection)
-    if (records !== before && definitions.some((each) => !isAdmitted(host, each, state)))
-      wasRetired.openUnsafe()
-  })
   const isInTransition = (definition: Any) =>
     !isAdmitted(host, definition) ||
     releasesIn(host.current(), definition).some(
@@ -102,8 +94,24 @@ export const make = Effect.fnUntraced(function* (
     return isComplete && absentSinceMs.size === 0
   })
 
-  return { hasDecided, watch: Survey.keepDeciding(decide, hasDecided, [500], wasRetired) }
+  return {
+    hasDecided,
+    watch: Survey.keepDeciding(decide, hasDecided, [500], onRetired(node, definitions))
+  }
 })
+
+/** Opens when the other nodes have taken this one for stopped, and have removed the record of its release. */
+const onRetired = ({ host }: Release.Node, definitions: ReadonlyArray<Any>) => {
+  const latch = Latch.makeUnsafe()
+  let records: unknown
+  host.onState((state) => {
+    const before = records
+    records = Tree.get(state.collections, declarationsCollection)
+    if (records !== before && definitions.some((each) => !isAdmitted(host, each, state)))
+      latch.openUnsafe()
+  })
+  return latch
+}
 
 /** If only the record changes, a node that the survey has missed just records its release again. */
 const wouldLose = (node: Release.Node, state: State, definition: Any, absent: Array<string>) =>
